@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/elected/account.h"
+#include "tests/support/commit_matchers.h"
 #include "tests/support/invalid_requests.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
@@ -60,10 +60,9 @@ struct ClientTest : ::testing::Test {
     return CoordinatorClient::Create("bank", addresses, carry).value();
   }
 
-  static absl::StatusOr<Outcome> Pay(CoordinatorClient& client,
-                                     const std::string& key,
-                                     const std::string& cents) {
-    return client.RunOnce(key, {{"east", key + " " + cents}}, kPatience);
+  static CommitResult Pay(CoordinatorClient& client, const std::string& key,
+                          const std::string& cents) {
+    return client.Commit(key, {{"east", key + " " + cents}}, kPatience);
   }
 
   const TempDir folder{WhereSyncsAreCheap()};
@@ -81,33 +80,28 @@ struct ClientTest : ::testing::Test {
 TEST_F(ClientTest, PassesAFrozenCandidateAndThenNeedsOneCall) {
   StartAll();
   const auto client = NewClient({"frozen", "leader"});
-  EXPECT_THAT(Pay(*client, "rent", "-40").value().results,
-              ElementsAre("99960"));
+  EXPECT_THAT(Pay(*client, "rent", "-40").value(), ElementsAre("99960"));
   calls.clear();
   EXPECT_EQ(client->LookUp("rent", "east", kPatience).value(), "99960");
   EXPECT_EQ(calls.size(), 1U);
   EXPECT_EQ(client->LookUp("car", "east", kPatience).value(), std::nullopt);
-  EXPECT_TRUE(Pay(*client, "rent", "-40").value().key_has_committed);
+  EXPECT_THAT(Pay(*client, "rent", "-40").value(), ElementsAre("99960"));
   EXPECT_TRUE(absl::IsAlreadyExists(
-      client->RunOnceOrError("rent", {{"east", "rent -41"}}, kPatience)
-          .status()));
+      client->Commit("rent", {{"east", "rent -41"}}, kPatience).status()));
 }
 
 TEST_F(ClientTest, ARequestInALineGetsARefusalAsAnError) {
   StartAll();
   const auto client = NewClient();
   const auto pay = [&](const std::string& id, const std::string& work) {
-    RunOptions options;
-    options.key = id;
+    CommitOptions options;
     options.line = "east's account";  // All payments need this one row.
-    absl::StatusOr<std::vector<std::string>> results =
-        client->RunOnceWithOrError(options, {{"east", work}}, absl::Minutes(1));
-    return results;
+    return client->Commit(id, {{"east", work}}, absl::Minutes(1), options);
   };
   EXPECT_THAT(pay("rent", "rent -40").value(), ElementsAre("99960"));
   EXPECT_THAT(calls.back(), HasSubstr("east's account"));
   EXPECT_TRUE(absl::IsAlreadyExists(pay("rent", "rent -41").status()));
-  EXPECT_TRUE(absl::IsFailedPrecondition(pay("car", "car -150000").status()));
+  EXPECT_THAT(pay("car", "car -150000"), IsRefusal("no funds"));
 }
 
 TEST_F(ClientTest, NoCallerIsAdmittedByDefault) {
@@ -122,13 +116,13 @@ TEST_F(ClientTest, BadInputIsNamed) {
   const auto client = NewClient();
   EXPECT_THAT(Pay(*client, "", "1").status().ToString(), HasSubstr("key"));
   EXPECT_TRUE(
-      absl::IsInvalidArgument(client->RunOnce("k", {}, kPatience).status()));
+      absl::IsInvalidArgument(client->Commit("k", {}, kPatience).status()));
   EXPECT_THAT(
       CoordinatorClient::Create("bank", {}, nullptr).status().ToString(),
       HasSubstr("addresses is empty"));
   EXPECT_THAT(
       NewClient({"frozen"})
-          ->RunOnce("k", {{"east", "k 1"}}, absl::Milliseconds(10))
+          ->Commit("k", {{"east", "k 1"}}, absl::Milliseconds(10))
           .status()
           .ToString(),
       AllOf(HasSubstr("DEADLINE_EXCEEDED"), HasSubstr("frozen: no reply")));
@@ -142,7 +136,7 @@ TEST_F(ClientTest, RQ9_AMalformedRequestNeedsNoCoordinator) {
     const bool is_too_large = request.kind == InvalidRequest::kTooLarge;
     const absl::Status status =
         NewClient({is_too_large ? "leader" : "frozen"})
-            ->RunOnceWith(request.options, request.branches, kPatience)
+            ->Commit(request.key, request.branches, kPatience, request.options)
             .status();
     ASSERT_TRUE(request.IsRejectedBy(status))
         << request.error << ": " << status;
@@ -152,15 +146,16 @@ TEST_F(ClientTest, RQ9_AMalformedRequestNeedsNoCoordinator) {
 TEST_F(ClientTest, ALateCopyOfARefusedCallDoesNotRun) {
   StartAll();
   const auto client = NewClient();
-  ASSERT_TRUE(Pay(*client, "car", "-150000").value().is_refusal);
+  ASSERT_THAT(Pay(*client, "car", "-150000"), IsRefusal("no funds"));
   const std::string late = calls.back();
-  ASSERT_EQ(Pay(*client, "salary", "50000").value().ToStatus(),
-            absl::OkStatus());
+  ASSERT_EQ(Pay(*client, "salary", "50000").status(), absl::OkStatus());
   Awaiter<std::string> reply;
   bank->ServeCall("web", late, reply.Done());
   reply.Wait();
+  // Its stamp has stopped the copy, before the participant could refuse it.
+  EXPECT_EQ(bank->Counters().requests_refused, 1U);
   EXPECT_EQ(client->LookUp("car", "east", kPatience).value(), std::nullopt);
-  EXPECT_THAT(Pay(*client, "car", "-150000").value().results, ElementsAre("0"));
+  EXPECT_THAT(Pay(*client, "car-2", "-150000").value(), ElementsAre("0"));
 }
 
 TEST_F(ClientTest, ARefusalKeepsItsCodeAndItsText) {
@@ -170,9 +165,14 @@ TEST_F(ClientTest, ARefusalKeepsItsCodeAndItsText) {
   StartAll();
   const auto client = NewClient();
   const auto refusal_of = [&](const std::string& text) {
-    return client->RunOnce("k", {{"east", text}}, kPatience)
-        .value()
-        .RefusalStatus();
+    const auto refuse = [&] {
+      const std::string key = std::to_string(text.size());
+      return RefusalOf(
+          client->Commit(key, {{"east", text}}, kPatience).status());
+    };
+    absl::Status first = refuse();
+    EXPECT_EQ(refuse(), first) << "for the repeat";
+    return first;
   };
   const std::string longest(Vote::kRefusalBytesMax, 'x');
   for (const std::string& text : {std::string("sold out"), longest})
@@ -188,7 +188,7 @@ TEST_F(ClientTest, ARefusalBesideAFailingCommitArrivesWithBothCauses) {
   };
   StartAll();
   const auto client = NewClient();
-  ASSERT_EQ(Pay(*client, "rent", "-40").value().ToStatus(), absl::OkStatus());
+  ASSERT_EQ(Pay(*client, "rent", "-40").status(), absl::OkStatus());
   const absl::Status status = Pay(*client, "car", "-150000").status();
   EXPECT_TRUE(absl::IsAborted(status)) << status;
   EXPECT_THAT(status.ToString(),

@@ -13,7 +13,6 @@
 #include <string>
 #include <string_view>
 #include <thread>
-#include <utility>
 #include <vector>
 
 #include "absl/base/config.h"  // IWYU pragma: keep
@@ -25,6 +24,8 @@
 #include "gtest/gtest.h"
 #include "src/facades/urls/stores.h"
 #include "tests/adapters/elected/account.h"
+#include "tests/adapters/elected/commit_ids.h"
+#include "tests/support/commit_matchers.h"
 #include "tests/support/fork.h"
 #include "tests/support/hex.h"
 #include "tests/support/real_time.h"
@@ -90,11 +91,10 @@ struct ElectedTest : ::testing::Test {
     return SqliteFile(folder.Sub(name + ".db")).Run(sql);
   }
 
-  static absl::StatusOr<Outcome> Pay(ElectedCoordinator& bank,
-                                     const std::string& key,
-                                     const std::string& cents = "40",
-                                     absl::Duration timeout = kPatience) {
-    return bank.RunOnce(
+  static CommitResult Pay(ElectedCoordinator& bank, const std::string& key,
+                          const std::string& cents = "40",
+                          absl::Duration timeout = kPatience) {
+    return bank.Commit(
         key, {{"east", key + " -" + cents}, {"west", key + " " + cents}},
         timeout);
   }
@@ -115,8 +115,7 @@ TEST_F(ElectedTest, StandbysTakeOverAndRequestsApplyOnce) {
       const Account east = Start("east");
       const Account west = Start("west");
       const auto bank = StartBank();
-      EXPECT_THAT(Pay(*bank, "a").value().results,
-                  ElementsAre("99960", "100040"));
+      EXPECT_THAT(Pay(*bank, "a").value(), ElementsAre("99960", "100040"));
       const Account next_east = Start("east");
       const auto next_bank = StartBank();
       Eventually([&] {
@@ -131,16 +130,14 @@ TEST_F(ElectedTest, StandbysTakeOverAndRequestsApplyOnce) {
       EXPECT_TRUE(bank->Stop());
       EXPECT_TRUE(east.role->Stop());
       EXPECT_TRUE(absl::IsCancelled(Pay(*bank, "b").status()));
-      EXPECT_THAT(Pay(*next_bank, "b").value().results,
-                  ElementsAre("99920", "100080"));
-      EXPECT_THAT(Pay(*next_bank, "a").value().results,
-                  ElementsAre("99960", "100040"));
-      EXPECT_EQ(Pay(*next_bank, "a", "41").value().reason,
-                "the key was used for other work");
-      const Outcome refused = Pay(*next_bank, "c", "999999").value();
-      EXPECT_TRUE(refused.is_refusal);
-      EXPECT_EQ(refused.reason, "no funds");
-      EXPECT_EQ(refused.no_voter, "east");
+      EXPECT_THAT(Pay(*next_bank, "b").value(), ElementsAre("99920", "100080"));
+      EXPECT_THAT(Pay(*next_bank, "a").value(), ElementsAre("99960", "100040"));
+      EXPECT_THAT(Pay(*next_bank, "a", "41").status().ToString(),
+                  AllOf(HasSubstr("ALREADY_EXISTS"),
+                        HasSubstr("the key was used for other work")));
+      const absl::Status refused = Pay(*next_bank, "c", "999999").status();
+      EXPECT_THAT(refused, IsRefusal("no funds"));
+      EXPECT_THAT(refused.ToString(), HasSubstr("participant \"east\""));
     }
     EXPECT_EQ(Query("west", "SELECT group_concat(request) FROM entry"), "a,b");
     for (const char* const name : {"east.db", "west.db"})
@@ -155,8 +152,7 @@ TEST_F(ElectedTest, ConcurrentRepeatsOfOneKeyApplyOnce) {
   std::vector<std::thread> clients(8);
   for (std::thread& client : clients) {
     client = std::thread([&] {
-      EXPECT_THAT(Pay(*bank, "a").value().results,
-                  ElementsAre("99960", "100040"));
+      EXPECT_THAT(Pay(*bank, "a").value(), ElementsAre("99960", "100040"));
     });
   }
   for (std::thread& client : clients) client.join();
@@ -167,17 +163,20 @@ TEST_F(ElectedTest, ConcurrentRepeatsOfOneKeyApplyOnce) {
 TEST_F(ElectedTest, ALeaderThatLosesItsLeaseCompetesAgain) {
   options.store = "sqlite://" + folder.Sub("leases.db");
   options.lease_ttl = absl::Seconds(1);
-  const auto bank = StartBank();
+  CommitIds ids;
+  const auto bank =
+      ElectedCoordinator::Start(net, "bank", options, ids.Options()).value();
   const Account east = Start("east");
   const Account west = Start("west");
-  const TxnId first = Pay(*bank, "a").value().id;
+  ASSERT_THAT(Pay(*bank, "a"), HasCommitted());
   {
     const SqliteFile other(folder.Sub("leases.db"));
     ASSERT_EQ(other.Run("BEGIN IMMEDIATE"), "");  // Renewals fail.
     Eventually([&] { return !bank->With([](Coordinator&) {}); });
     EXPECT_FALSE(bank->Health().ok());
   }
-  EXPECT_GT(Pay(*bank, "b").value().id.number.epoch, first.number.epoch);
+  ASSERT_THAT(Pay(*bank, "b"), HasCommitted());
+  EXPECT_GT(ids.Of("b").number.epoch, ids.Of("a").number.epoch);
 }
 
 TEST_F(ElectedTest, ALeaderWithAnExpiredCertificateGivesWayOnceItIsCutOff) {
@@ -227,8 +226,7 @@ TEST_F(ElectedTest, StatusShowsAPragmaThatHasNoEffect) {
     return "";
   };
   const Account east = Start("east", hopeful);
-  ASSERT_TRUE(
-      StartBank()->RunOnceOrError("a", {{"east", "a 1"}}, kPatience).ok());
+  ASSERT_TRUE(StartBank()->Commit("a", {{"east", "a 1"}}, kPatience).ok());
   EXPECT_THAT(east.role->Status().warnings,
               ElementsAre(HasSubstr("SqliteResourceOptions.foreign_keys")));
 }
@@ -265,10 +263,10 @@ TEST_F(ElectedTest, ATimeOutNamesItsCause) {
                     HasSubstr("repeat it with the same key"),
                     HasSubstr("participant \"east\": no such table: acount")));
   EXPECT_TRUE(absl::IsInvalidArgument(
-      bank->RunOnce("a", {{"bank", ""}}, kPatience).status()));
+      bank->Commit("a", {{"bank", ""}}, kPatience).status()));
   EXPECT_TRUE(absl::IsInvalidArgument(Pay(*bank, "").status()));
   EXPECT_TRUE(
-      absl::IsInvalidArgument(bank->RunOnce("a", {}, kPatience).status()));
+      absl::IsInvalidArgument(bank->Commit("a", {}, kPatience).status()));
 }
 
 TEST_F(ElectedTest, ASlowBranchIsBlamedOnTheTimeOut) {
@@ -286,7 +284,7 @@ TEST_F(ElectedTest, ASlowBranchIsBlamedOnTheTimeOut) {
   ASSERT_TRUE(bank->AwaitServing(kPatience).ok());
   Eventually([&] {
     return absl::StrContains(
-        bank->RunOnce("a", {{"east", "a 1"}}, absl::Milliseconds(300))
+        bank->Commit("a", {{"east", "a 1"}}, absl::Milliseconds(300))
             .status()
             .message(),
         "\"east\" (prepare_timeout is 50ms)");
@@ -398,34 +396,6 @@ TEST_F(ElectedTest, AFailingConfirmShowsAndSurvivesTheTerm) {
   Eventually([&] { return Query("west", "SELECT request FROM entry") == "a"; });
 }
 
-TEST_F(ElectedTest, RecoveredCommitsAreReported) {
-  // Drops acks, so that the commit stays in the coordinator's log.
-  struct Lossy : InProcessTransport {
-    using InProcessTransport::InProcessTransport;
-    void Send(Envelope envelope) override {
-      constexpr char kAckFrame = 4;
-      if (envelope.payload[1] != kAckFrame)
-        InProcessTransport::Send(std::move(envelope));
-    }
-  } lossy(threads.get());
-  const RoleNetwork over(threads.get(), &lossy);
-  options.drain_timeout = absl::ZeroDuration();
-  const auto data =
-      SqliteResource::Open(folder.Sub("db"), SqliteAccount()).value();
-  const auto east =
-      ElectedParticipant::Start(over, "east", data.get(), options).value();
-  const auto bank = ElectedCoordinator::Start(over, "bank", options).value();
-  const TxnId id = bank->RunOnce("a", {{"east", "a 1"}}, kPatience).value().id;
-  EXPECT_FALSE(bank->Stop());
-  std::vector<TxnId> untold;
-  const auto next = ElectedCoordinator::Start(
-                        over, "bank", options, {},
-                        [&](const TxnId& commit) { untold.push_back(commit); })
-                        .value();
-  ASSERT_TRUE(next->AwaitServing(kPatience).ok());
-  EXPECT_THAT(untold, ElementsAre(id));
-}
-
 TEST_F(ElectedTest, ALostLogStopsTheParticipantEvenWithCreate) {
   ASSERT_TRUE(Start("east").role->AwaitServing(kPatience).ok());
   std::filesystem::rename(folder.Sub("logs"), folder.Sub("unmounted"));
@@ -487,10 +457,9 @@ TEST_F(ElectedTest, DoesNothingInAForkedChild) {
   auto bank = StartBank();
   ASSERT_TRUE(bank->AwaitServing(kPatience).ok());
   EXPECT_TRUE(InChild([&] {
-    const bool is_refused =
-        absl::IsFailedPrecondition(Pay(*bank, "a").status());
+    const bool has_failed = absl::IsUnavailable(Pay(*bank, "a").status());
     bank = nullptr;
-    return is_refused;
+    return has_failed;
   }));
   EXPECT_TRUE(bank->Health().ok());
 }

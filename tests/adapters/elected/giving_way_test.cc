@@ -28,7 +28,6 @@
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant_machine.h"
-#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -105,13 +104,12 @@ struct GivingWayTest : ::testing::Test {
   }
   static absl::Status Pay(ElectedCoordinator& bank,
                           absl::Duration timeout = kPatience) {
-    return bank.RunOnceOrError("k", {{"east", "k -1"}}, timeout).status();
+    return bank.Commit("k", {{"east", "k -1"}}, timeout).status();
   }
 
   absl::Status TryAnother(ElectedCoordinator& bank) {
     const std::string key = std::to_string(++requests);
-    return bank
-        .RunOnceOrError(key, {{"east", key + " 1"}}, absl::Milliseconds(400))
+    return bank.Commit(key, {{"east", key + " 1"}}, absl::Milliseconds(400))
         .status();
   }
 
@@ -165,8 +163,7 @@ TEST_F(GivingWayTest, AParticipantThatItsCoordinatorCannotReach) {
   const auto bank = StartBank(&good);
   {
     const East earlier = StartEast(&good);
-    ASSERT_EQ(bank->RunOnceOrError("first", {{"east", "first 1"}}, kPatience)
-                  .status(),
+    ASSERT_EQ(bank->Commit("first", {{"east", "first 1"}}, kPatience).status(),
               absl::OkStatus());
   }
   bad.is_reachable = false;
@@ -256,15 +253,14 @@ TEST(PatienceTest, DoublesUntilATermHasBeenCalm) {
 TEST(SymptomsTest, SlowFailuresCountAndExplainTheQueueBehindThem) {
   internal::Symptoms symptoms;
   const MonotonicTime begin;
-  Vote failed(Vote::kNo, "no standby");
+  Vote failed = Vote::Failure("no standby");
   symptoms.NoteOwnVote(&failed, 1, begin);
   symptoms.NoteOwnVote(&failed, 2, begin);
   EXPECT_FALSE(symptoms.DescribeFailures(begin).has_value());
   symptoms.NoteOwnVote(&failed, 3, begin + absl::Seconds(5));
   EXPECT_TRUE(symptoms.DescribeFailures(begin + absl::Seconds(20)).has_value());
   EXPECT_FALSE(symptoms.DescribeFailures(begin + absl::Minutes(1)).has_value());
-  Vote queued(Vote::kNo, "overloaded");
-  queued.obstacle = Vote::kOverload;
+  Vote queued = Vote::Overload("overloaded");
   symptoms.NoteOwnVote(&queued, 4, begin + absl::Seconds(6));
   EXPECT_EQ(queued.reason, "overloaded; an earlier one failed: no standby");
 }
@@ -272,7 +268,7 @@ TEST(SymptomsTest, SlowFailuresCountAndExplainTheQueueBehindThem) {
 TEST(SymptomsTest, TheTriesOfOneRequestAreAWarningButNoObstacle) {
   internal::Symptoms symptoms;
   const MonotonicTime now;
-  Vote failed(Vote::kNo, "no such column secret (SQLSTATE 42703)");
+  Vote failed = Vote::Failure("no such column secret (SQLSTATE 42703)");
   for (int i = 0; i < 100; ++i) {
     symptoms.NoteOwnVote(&failed, 1, now);
     symptoms.NoteSilence("east", 1, now);
@@ -288,7 +284,7 @@ TEST(SymptomsTest, TheTriesOfOneRequestAreAWarningButNoObstacle) {
 
 TEST(SymptomsTest, AKeyInProgressIsNoFailure) {
   internal::Symptoms symptoms;
-  Vote waits(Vote::kNo, Resource::kKeyInProgress);
+  Vote waits = Vote::KeyInProgress();
   for (int i = 0; i < 100; ++i)
     symptoms.NoteOwnVote(&waits, 1, MonotonicTime());
   internal::RoleReport report;

@@ -14,9 +14,10 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/adapters/elected/commit_ids.h"
+#include "tests/support/commit_matchers.h"
 #include "tests/support/file_resource.h"
 #include "tests/support/hex.h"
 #include "tests/support/real_time.h"
@@ -84,18 +85,22 @@ TEST_F(NodeLogsTest, TheUnappliedCommitFinishesAndNewOnesFollow) {
   // Only the coordinator's log can end the doubt of b.
   EXPECT_THAT(b.prepared(), ElementsAre(unapplied));
 
-  const auto bank = ElectedCoordinator::Start(net, "bank", where).value();
+  CommitIds ids;
+  const auto bank =
+      ElectedCoordinator::Start(net, "bank", where, ids.Options()).value();
   ASSERT_EQ(bank->AwaitServing(kPatience), absl::OkStatus());
-  std::future<absl::StatusOr<Outcome>> pending;
+  CommitOptions patient;
+  patient.prepare_timeout = kPatience;
+  std::future<CommitResult> pending;
   ASSERT_TRUE(bank->With([&](Coordinator& role) {
-    pending = role.RunAsync({{"a", "w"}, {"b", "w"}}, {kPatience}, kFuture);
+    pending = role.TryCommitAsync({{"a", "w"}, {"b", "w"}}, kFuture, patient);
   }));
-  const Outcome next = pending.get().value();
-  EXPECT_EQ(next.decision, Decision::kCommit);
+  ASSERT_THAT(pending.get(), HasCommitted());
+  const TxnId next = ids.Of(/*key=*/"");
 
   Eventually([&] { return a.prepared().empty() && b.prepared().empty(); });
-  EXPECT_THAT(a.committed(), ElementsAre(unapplied, next.id));
-  EXPECT_THAT(b.committed(), ElementsAre(unapplied, next.id));
+  EXPECT_THAT(a.committed(), ElementsAre(unapplied, next));
+  EXPECT_THAT(b.committed(), ElementsAre(unapplied, next));
   Eventually([&] { return bank->Status().unfinished.empty(); });
 }
 

@@ -2,6 +2,7 @@
 //
 // Elected roles on a host's own loop, network and log.
 
+#include <atomic>
 #include <chrono>
 #include <future>
 #include <map>
@@ -9,7 +10,6 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -18,6 +18,9 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/internal/mutex.h"
+#include "tests/adapters/elected/commit_ids.h"
+#include "tests/adapters/elected/lost_acks.h"
+#include "tests/support/commit_matchers.h"
 #include "tests/support/invalid_requests.h"
 #include "tests/support/manual_executor.h"
 #include "tests/support/memory_log_store.h"
@@ -31,7 +34,6 @@
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
-#include "trivet/txn/coordinator.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -51,9 +53,16 @@ struct OwnNet : Transport {
     });
   }
   void Unregister(const std::string& /*role*/) {}
-  void Send(Envelope envelope) override { inner.Send(std::move(envelope)); }
+  void Send(Envelope envelope) override {
+    if (!loses_acks || !IsAck(envelope)) inner.Send(std::move(envelope));
+  }
   TestNet inner;
+  std::atomic<bool> loses_acks{false};
 };
+
+bool IsReady(const std::future<CommitResult>& result) {
+  return result.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+}
 
 // The test's thread is the loop.
 struct OwnLogTest : ::testing::Test {
@@ -86,16 +95,18 @@ struct OwnLogTest : ::testing::Test {
   auto StartEast() {
     return ElectedParticipant::StartOnOwnLog(net, "east", &row, options);
   }
-  static Answer Begin(ElectedCoordinator& bank, const std::string& key) {
-    Answer answer;
-    bank.RunOnceAsync({std::nullopt, key}, {{"east", "paid"}},
-                      absl::InfiniteDuration(), answer.Done());
-    return answer;
+  static std::future<CommitResult> Begin(ElectedCoordinator& bank,
+                                         const std::string& key) {
+    return bank.CommitAsync(key, {{"east", "paid"}}, absl::InfiniteDuration(),
+                            kFuture);
   }
-  Answer Pay(ElectedCoordinator& bank, const std::string& key) {
-    Answer answer = Begin(bank, key);
-    RunUntil([&] { return answer.has_come(); });
-    return answer;
+  absl::Status Finish(std::future<CommitResult> result) {
+    RunUntil([&] { return IsReady(result); });
+    if (!IsReady(result)) return absl::UnknownError("no answer has come");
+    return result.get().status();
+  }
+  absl::Status Pay(ElectedCoordinator& bank, const std::string& key) {
+    return Finish(Begin(bank, key));
   }
   bool StopAsync(ElectedRole& role) {
     std::optional<bool> result;
@@ -117,12 +128,12 @@ struct OwnLogTest : ::testing::Test {
 TEST_F(OwnLogTest, AStandbyTakesOverWithoutBlockingTheLoop) {
   const auto east = StartEast().value();
   const auto bank = StartBank().value();
-  EXPECT_EQ(Pay(*bank, "a").decision(), Decision::kCommit);
+  EXPECT_THAT(Pay(*bank, "a"), HasCommitted());
   const auto next = StartBank().value();
-  const Answer waiting = Begin(*next, "b");
+  std::future<CommitResult> waiting = Begin(*next, "b");
   EXPECT_TRUE(StopAsync(*bank));
-  EXPECT_TRUE(absl::IsCancelled(Pay(*bank, "c").status()));
-  RunUntil([&] { return waiting.decision() == Decision::kCommit; });
+  EXPECT_TRUE(absl::IsCancelled(Pay(*bank, "c")));
+  EXPECT_THAT(Finish(std::move(waiting)), HasCommitted());
   absl::StatusOr<std::optional<std::string>> found;
   next->LookUpAsync("a", "east", absl::InfiniteDuration(),
                     [&](auto result) { found = std::move(result); });
@@ -139,12 +150,11 @@ TEST_F(OwnLogTest, RQ9_AnInvalidRequestDoesNotWaitForAnElection) {
   const auto standby = StartBank().value();
   for (const InvalidRequest& request :
        InvalidRequests("bank", {}, "a", "east", "west")) {
-    const Answer answer;
-    standby->RunOnceAsync(request.options, request.branches,
-                          absl::InfiniteDuration(), answer.Done());
-    RunUntil([&] { return answer.has_come(); });
-    EXPECT_TRUE(request.IsRejectedBy(answer.status()))
-        << request.error << ": " << answer.status();
+    const absl::Status status = Finish(standby->CommitAsync(
+        request.key, request.branches, absl::InfiniteDuration(), kFuture,
+        request.options));
+    EXPECT_TRUE(request.IsRejectedBy(status))
+        << request.error << ": " << status;
   }
   EXPECT_TRUE(StopAsync(*standby) && StopAsync(*bank));
 }
@@ -161,29 +171,37 @@ TEST_F(OwnLogTest, TheGuidesCodeRuns) {
   const auto bank =
       ElectedCoordinator::StartOnOwnLog({&loop, &transport}, "bank", where)
           .value();
-  RunOptions how;
-  how.key = "order-17";
-  bank->RunOnceOrErrorAsync(
-      how, {{"east", "-40"}}, absl::Minutes(1),
-      [reply](const absl::StatusOr<std::vector<std::string>>& results) {
+  bank->CommitAsync(
+      "order-17", {{"east", "-40"}}, absl::Minutes(1),
+      [reply](const CommitResult& results) {
         reply(results.ok() ? "paid" : results.status().ToString());
       });
   RunUntil([&] { return !answer.empty(); });
   EXPECT_EQ(answer, "paid");
 }
 
-TEST_F(OwnLogTest, RunOnceOrErrorAsyncReportsARefusalAsAnError) {
+TEST_F(OwnLogTest, CommitAsyncReportsARefusalAsAnError) {
   const auto east = StartEast().value();
   const auto bank = StartBank().value();
-  auto results =
-      bank->RunOnceOrErrorAsync({std::nullopt, "a"}, {{"east", "no funds"}},
-                                absl::InfiniteDuration(), kFuture);
-  RunUntil([&] {
-    return results.wait_for(std::chrono::seconds(0)) ==
-           std::future_status::ready;
-  });
-  EXPECT_THAT(results.get().status().ToString(),
-              AllOf(HasSubstr("FAILED_PRECONDITION"), HasSubstr("no funds")));
+  EXPECT_THAT(Finish(bank->CommitAsync("a", {{"east", "no funds"}},
+                                       absl::InfiniteDuration(), kFuture)),
+              IsRefusal("no funds"));
+}
+
+// The loop's clock stands still after the decision, so only Stop can end the
+// wait.
+TEST_F(OwnLogTest, StopEndsTheWaitForAcksAtOnce) {
+  const auto east = StartEast().value();
+  const auto bank = StartBank().value();
+  transport.loses_acks = true;
+  std::future<CommitResult> result = Begin(*bank, "a");
+  RunUntil([&] { return row.ResultOf("a") == "paid"; });
+  loop.RunUntilIdle();
+  ASSERT_FALSE(IsReady(result));
+  EXPECT_FALSE(bank->Stop());
+  loop.RunUntilIdle();
+  ASSERT_TRUE(IsReady(result));
+  EXPECT_THAT(result.get(), HasCommitted());
 }
 
 TEST_F(OwnLogTest, ARequestOutlivesAFailedWrite) {
@@ -191,11 +209,14 @@ TEST_F(OwnLogTest, ARequestOutlivesAFailedWrite) {
   options.store = "memory:";
   const auto east =
       ElectedParticipant::Start(net, "east", &row, options).value();
-  const auto bank = ElectedCoordinator::Start(net, "bank", options).value();
-  const TxnId first = Pay(*bank, "a").id();
+  CommitIds ids;
+  const auto bank =
+      ElectedCoordinator::Start(net, "bank", options, ids.Options()).value();
+  ASSERT_THAT(Pay(*bank, "a"), HasCommitted());
   logs.at("bank")->FailNextAppend(absl::InternalError("bad disk"),
                                   MemoryLogStore::Written::kYes);
-  EXPECT_GT(Pay(*bank, "b").id().number.epoch, first.number.epoch);
+  ASSERT_THAT(Pay(*bank, "b"), HasCommitted());
+  EXPECT_GT(ids.Of("b").number.epoch, ids.Of("a").number.epoch);
   RunUntil([&] { return row.ResultOf("b") == "paid"; });
 }
 
@@ -205,15 +226,16 @@ TEST_F(OwnLogTest, BlockingCallsReturnOnTheLoop) {
   EXPECT_TRUE(east->Stop());
   auto bank = StartBank().value();
   RunUntil([&] { return bank->Health().ok(); });
-  EXPECT_THAT(bank->RunOnce("a", {{"east", "1"}}, absl::InfiniteDuration())
+  EXPECT_THAT(bank->Commit("a", {{"east", "1"}}, absl::InfiniteDuration())
                   .status()
                   .ToString(),
-              AllOf(HasSubstr("INVALID_ARGUMENT"), HasSubstr("RunOnceAsync")));
-  const Answer unfinished = Begin(*bank, "a");
+              AllOf(HasSubstr("INVALID_ARGUMENT"), HasSubstr("CommitAsync")));
+  std::future<CommitResult> unfinished = Begin(*bank, "a");
   RunUntil([&] { return bank->Counters().messages_sent > 0; });
   EXPECT_FALSE(bank->Stop());
   bank = nullptr;
-  EXPECT_TRUE(absl::IsCancelled(unfinished.status()));
+  ASSERT_TRUE(IsReady(unfinished));
+  EXPECT_TRUE(absl::IsCancelled(unfinished.get().status()));
   loop.AdvanceBy(absl::Minutes(1));
 }
 

@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/elected/account.h"
+#include "tests/adapters/elected/commit_ids.h"
 #include "tests/support/real_time.h"
 #include "tests/support/recorded_log.h"
 #include "tests/support/temp_dir.h"
@@ -44,7 +44,7 @@ struct RoleEventsTest : ::testing::Test {
   void Start(const std::string& file = "east") {
     data = SqliteResource::Open(folder.Sub(file), account).value();
     east = ElectedParticipant::Start(net, "east", data.get(), where).value();
-    bank = ElectedCoordinator::Start(net, "bank", where).value();
+    bank = ElectedCoordinator::Start(net, "bank", where, ids.Options()).value();
   }
   void Stop() {
     bank = nullptr;
@@ -52,15 +52,15 @@ struct RoleEventsTest : ::testing::Test {
     data = nullptr;
     Eventually(FlushProcessLog);
   }
-  absl::StatusOr<Outcome> Pay(const std::string& trace = "",
-                              absl::Duration timeout = kPatience) const {
-    RunOptions options;
-    options.key = "order-1";
+  CommitResult Pay(const std::string& trace = "",
+                   absl::Duration timeout = kPatience) const {
+    CommitOptions options;
     options.trace = trace;
-    return bank->RunOnceWith(options, {{"east", "secret -1"}}, timeout);
+    return bank->Commit("order-1", {{"east", "secret -1"}}, timeout, options);
   }
 
   RecordedLog events;
+  CommitIds ids;
   const TempDir folder{WhereSyncsAreCheap()};
   const std::unique_ptr<ThreadExecutor> threads =
       ThreadExecutor::Create().value();
@@ -83,13 +83,11 @@ TEST_F(RoleEventsTest, SqlReadsItsRequestAndARepeatMayHaveAnotherTrace) {
     seen.push_back(sql.context());
   };
   Start();
-  const Outcome first = Pay("trace-1").value();
-  const Outcome repeat = Pay("trace-2").value();
-  EXPECT_EQ(repeat.ToStatus(), absl::OkStatus());
-  EXPECT_EQ(repeat.results, first.results);
+  const std::vector<std::string> first = Pay("trace-1").value();
+  EXPECT_EQ(Pay("trace-2").value(), first);
   EXPECT_EQ(bank->Counters().requests_committed, 2u);
   Stop();
-  const auto context = FieldsAre(first.id, "order-1", "trace-1");
+  const auto context = FieldsAre(ids.Of("order-1"), "order-1", "trace-1");
   EXPECT_THAT(seen, ElementsAre(context, context));
   EXPECT_THAT(events.Names(), IsEmpty());
 }
@@ -135,8 +133,8 @@ TEST_F(RoleEventsTest, GivingWayQuotesNoWork) {
   Start();
   int key = 0;
   Eventually([&] {
-    EXPECT_FALSE(bank->RunOnce(std::to_string(++key), {{"east", "secret -1"}},
-                               absl::Milliseconds(200))
+    EXPECT_FALSE(bank->Commit(std::to_string(++key), {{"east", "secret -1"}},
+                              absl::Milliseconds(200))
                      .ok());
     return ::testing::Value(events.Names(), Contains("txn.term_lost"));
   });

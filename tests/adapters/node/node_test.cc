@@ -20,6 +20,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/adapters/node/role_on_node.h"
+#include "tests/support/commit_matchers.h"
 #include "tests/support/file_resource.h"
 #include "tests/support/real_time.h"
 #include "tests/support/recorded_log.h"
@@ -48,6 +49,12 @@ namespace node_test {
 namespace {
 
 using ::testing::HasSubstr;
+
+CommitOptions VotesWithin(absl::Duration timeout) {
+  CommitOptions options;
+  options.prepare_timeout = timeout;
+  return options;
+}
 
 struct NodeTest : ::testing::Test {
   NodeTest() { StartBank(); }
@@ -92,10 +99,10 @@ struct NodeTest : ::testing::Test {
 };
 
 TEST_F(NodeTest, CommitsByFuture) {
-  EXPECT_EQ(bank->RunAsync({{"a", "w"}}, kFuture).get().value().decision,
-            Decision::kCommit);
+  EXPECT_THAT(bank->TryCommitAsync({{"a", "w"}}, kFuture).get(),
+              HasCommitted());
   EXPECT_EQ(bank->Counters().commits, 1U);
-  Eventually([&] { return files.committed().size() == 1; });
+  EXPECT_EQ(files.committed().size(), 1U);
 }
 
 TEST_F(NodeTest, AnElectedRoleLogsAnUnreachablePeerToTheProcessLog) {
@@ -104,12 +111,12 @@ TEST_F(NodeTest, AnElectedRoleLogsAnUnreachablePeerToTheProcessLog) {
   const auto north = Elect(*near, "north").value();
   EXPECT_EQ(north->AwaitServing(kPatience), absl::OkStatus());
   for (int i = 0; i < 2; ++i) {
-    std::future<absl::StatusOr<Outcome>> outcome;
+    std::future<CommitResult> result;
     EXPECT_TRUE(north->With([&](Coordinator& role) {
-      outcome =
-          role.RunAsync({{"absent", "w"}}, {absl::Milliseconds(50)}, kFuture);
+      result = role.TryCommitAsync({{"absent", "w"}}, kFuture,
+                                   VotesWithin(absl::Milliseconds(50)));
     }));
-    outcome.wait();
+    result.wait();
   }
   EXPECT_TRUE(events.Await("txn.peer_silent"));
   RedirectProcessLog(nullptr);
@@ -127,34 +134,34 @@ struct Detached {
   using promise_type = Promise;
 };
 
-Detached Transfer(Coordinator* bank, Executor* executor,
-                  Coordinator::RunDone done) {
+Detached Transfer(Coordinator* bank, Executor* executor, CommitDone done) {
   const std::vector<Branch> branches = {{"a", "no"}};
-  auto outcome = co_await bank->RunAsync(branches, Await(executor));
-  std::move(done)(std::move(outcome));
+  auto result = co_await bank->TryCommitAsync(branches, Await(executor));
+  std::move(done)(std::move(result));
 }
 
 TEST_F(NodeTest, RunsInACoroutine) {
-  Awaiter<absl::StatusOr<Outcome>> outcome;
-  Transfer(bank, near->executor(), outcome.Done());
-  EXPECT_THAT(outcome.Wait().value().reason, HasSubstr("refused"));
+  Awaiter<CommitResult> result;
+  Transfer(bank, near->executor(), result.Done());
+  EXPECT_THAT(result.Wait().status().ToString(),
+              ::testing::ContainsRegex("ABORTED.*refused"));
 }
 #endif
 
 TEST_F(NodeTest, ATimeOutNamesTheParticipantsThatDidNotVote) {
-  auto outcome = bank->RunAsync({{"north", "w"}, {"south", "w"}},
-                                {absl::Milliseconds(1)}, kFuture);
-  EXPECT_THAT(outcome.get().value().reason,
+  auto result = bank->TryCommitAsync({{"north", "w"}, {"south", "w"}}, kFuture,
+                                     VotesWithin(absl::Milliseconds(1)));
+  EXPECT_THAT(result.get().status().ToString(),
               ::testing::ContainsRegex("north.*south"));
   EXPECT_EQ(bank->Counters().aborts, 1U);
 }
 
 TEST_F(NodeTest, ADoubtLastsUntilTheCoordinatorIsBack) {
-  auto outcome =
-      bank->RunAsync({{"a", "w"}, {"absent", "w"}}, {kPatience}, kFuture);
+  auto result = bank->TryCommitAsync({{"a", "w"}, {"absent", "w"}}, kFuture,
+                                     VotesWithin(kPatience));
   Eventually([&] { return !a->InDoubt().empty(); });
   StopBank();
-  EXPECT_TRUE(absl::IsCancelled(outcome.get().status()));
+  EXPECT_TRUE(absl::IsCancelled(result.get().status()));
   EXPECT_EQ(a->InDoubt().size(), 1U);
   StartBank();
   Eventually([&] { return a->Status().unfinished.empty(); });
@@ -189,18 +196,19 @@ TEST_F(NodeTest, ARequestWaitsForAParticipantThatHasStartedOnTheSameNode) {
   const auto north = Elect(*node, "north").value();
   ASSERT_EQ(north->AwaitServing(kPatience), absl::OkStatus());
   const auto run = [&](const char* participant) {
-    std::future<absl::StatusOr<Outcome>> outcome;
+    std::future<CommitResult> result;
     EXPECT_TRUE(north->With([&](Coordinator& role) {
-      outcome = role.RunAsync({{participant, "w"}}, {kPatience}, kFuture);
+      result = role.TryCommitAsync({{participant, "w"}}, kFuture,
+                                   VotesWithin(kPatience));
     }));
-    return outcome;
+    return result;
   };
 
-  auto outcome = run("east");
+  auto result = run("east");
   EXPECT_TRUE(
       Eventually([&] { return node->transport()->Counters().no_address > 0; }));
   may_open = true;
-  EXPECT_EQ(outcome.get().value().decision, Decision::kCommit);
+  EXPECT_THAT(result.get(), HasCommitted());
   EXPECT_TRUE(absl::IsNotFound(run("eats").get().status()));
 }
 
@@ -222,18 +230,20 @@ TEST(NodeOptionsTest, LoopbackWithoutTlsNeedsAllowPlaintext) {
 }
 
 TEST_F(NodeTest, RefusesABranchThatCanNeverBeDelivered) {
-  const absl::Status typo = bank->Run({{"a", "w"}, {"aa", "w"}}).status();
+  const absl::Status typo = bank->TryCommit({{"a", "w"}, {"aa", "w"}}).status();
   EXPECT_TRUE(absl::IsNotFound(typo));
   EXPECT_THAT(typo.ToString(),
               HasSubstr(R"(branches[1] cannot be delivered: the role "aa")"));
-  EXPECT_THAT(bank->Run({{"a", std::string(1 << 19, 'w')}}).status().ToString(),
-              HasSubstr("envelope_size_max is 524288"));
+  EXPECT_THAT(
+      bank->TryCommit({{"a", std::string(1 << 19, 'w')}}).status().ToString(),
+      HasSubstr("envelope_size_max is 524288"));
   EXPECT_EQ(bank->Counters().messages_sent, 0U);
 }
 
 TEST_F(NodeTest, TheStatusSaysWhyAPeerIsUnreachable) {
-  bank->RunAsync({{"a", "w"}, {"absent", "w"}}, {kPatience},
-                 [](const auto&) {});
+  bank->TryCommitAsync(
+      {{"a", "w"}, {"absent", "w"}}, [](const auto&) {},
+      VotesWithin(kPatience));
   Eventually([&] { return !a->InDoubt().empty(); });
   StopBank();
   const auto error = [&] {

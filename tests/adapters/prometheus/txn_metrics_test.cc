@@ -22,7 +22,6 @@
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
-#include "trivet/host/completion.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
@@ -52,11 +51,15 @@ TEST(TxnMetricsTest, ExportsOutcomesDoubtsAndHealth) {
       {{{"bank", bank.get()}}, {{"a", a.get()}}, {{"db", &invalid}}});
 
   net.Register("a", [&](Envelope e) { a->Receive(std::move(e)); });
-  bank->RunAsync({{"a", "w"}, {"absent", "w"}}, {kPatience},
-                 [](const auto&) {});
+  CommitOptions options;
+  options.prepare_timeout = kPatience;
+  bank->TryCommitAsync(
+      {{"a", "w"}, {"absent", "w"}}, [](const auto&) {}, options);
   Eventually([&] { return !a->InDoubt().empty(); });
   net.Unregister("a");
-  bank->RunAsync({{"absent", "w"}}, {absl::Milliseconds(1)}, kFuture).wait();
+  options.prepare_timeout = absl::Milliseconds(1);
+  EXPECT_TRUE(
+      absl::IsAborted(bank->TryCommit({{"absent", "w"}}, options).status()));
 
   const std::string text =
       prometheus::TextSerializer().Serialize(metrics->Collect());

@@ -16,8 +16,8 @@ add_dependencies(six_processes_test candidate trivet_cli)
 trivet_test(NAME elected_servers_test
             SOURCES elected_stores_test.cc evidence_test.cc losses_test.cc
                     move_runbook_test.cc pace_test.cc parts_test.cc
-                    repairs_test.cc tally_restore_test.cc
-            DEPS ${deps} trivet::node trivet_cli_txn trivet_test_servers
+                    postgres_contract_test.cc repairs_test.cc tally_restore_test.cc
+            DEPS ${deps} commit_contract trivet::node trivet_cli_txn trivet_test_servers
                  PostgreSQL::PostgreSQL SQLite3::SQLite3
             LABELS servers TIMEOUT 300)
 target_compile_definitions(elected_servers_test

@@ -24,6 +24,7 @@
 #include "trivet/adapters/sqlite/sqlite_resource.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/txn/resource.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace {
@@ -43,14 +44,12 @@ void RunRequests(ElectedCoordinator& bank, const std::string& told) {
   const auto clients = ThreadExecutor::Create({4}).value();
   for (std::string key; std::cin >> key;) {
     clients->Post([&, key] {
-      const auto outcome =
-          bank.RunOnce(key, {{"east", key + " -1"}, {"west", key + " 1"}},
-                       absl::InfiniteDuration());
-      const std::string line =
-          !outcome.ok() ? outcome.status().ToString()
-          : outcome->is_refusal
-              ? outcome->reason
-              : "commit " + absl::StrJoin(outcome->results, " ");
+      const CommitResult results =
+          bank.Commit(key, {{"east", key + " -1"}, {"west", key + " 1"}},
+                      absl::InfiniteDuration());
+      const std::string line = results.ok()
+                                   ? "commit " + absl::StrJoin(*results, " ")
+                                   : results.status().ToString();
       std::ofstream(told, std::ios::app) << absl::StrCat(key, " ", line, "\n");
     });
   }

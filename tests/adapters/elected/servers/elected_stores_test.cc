@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -17,6 +18,7 @@
 #include "gtest/gtest.h"
 #include "src/cli/txn/txn_command.h"
 #include "tests/adapters/elected/account.h"
+#include "tests/adapters/elected/commit_ids.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/cli/txn/txn_tool.h"
 #include "tests/servers/etcd_server.h"
@@ -77,8 +79,10 @@ struct ElectedStoresTest : ::testing::Test {
             .value();
     return account;
   }
-  static Outcome Pay(ElectedCoordinator& bank, const std::string& key) {
-    return bank.RunOnce(key, {{"east", "-1"}, {"west", "1"}}, kPatience)
+  static std::vector<std::string> Pay(ElectedCoordinator& bank,
+                                      const std::string& key,
+                                      const CommitOptions& how = {}) {
+    return bank.Commit(key, {{"east", "-1"}, {"west", "1"}}, kPatience, how)
         .value();
   }
 
@@ -94,8 +98,10 @@ struct ElectedStoresTest : ::testing::Test {
 TEST_F(ElectedStoresTest, ARoleOpensAgainAfterAFailedWrite) {
   const Account east = Start("east", "east");
   const Account west = Start("west", "west");
-  const auto bank = ElectedCoordinator::Start(net, "bank", options).value();
-  const TxnId first = Pay(*bank, "a").id;
+  CommitIds ids;
+  const auto bank =
+      ElectedCoordinator::Start(net, "bank", options, ids.Options()).value();
+  Pay(*bank, "a");
   // As a deposed candidate does that wakes between its lease and its claim.
   for (const char* const role : {"bank", "east"}) {
     const auto claimed = OpenPostgresLog(At(server), role)
@@ -105,9 +111,8 @@ TEST_F(ElectedStoresTest, ARoleOpensAgainAfterAFailedWrite) {
                              });
     ASSERT_TRUE(claimed.ok());
   }
-  const Outcome second = Pay(*bank, "b");
-  EXPECT_EQ(second.id.number.epoch, first.number.epoch + 2);
-  EXPECT_THAT(second.results, ::testing::ElementsAre("99998", "100002"));
+  EXPECT_THAT(Pay(*bank, "b"), ::testing::ElementsAre("99998", "100002"));
+  EXPECT_EQ(ids.Of("b").number.epoch, ids.Of("a").number.epoch + 2);
 }
 
 TEST_F(ElectedStoresTest, RequestsApplyOnceAcrossASynchronousFailOver) {
@@ -124,14 +129,15 @@ TEST_F(ElectedStoresTest, RequestsApplyOnceAcrossASynchronousFailOver) {
   const Account east = Start("east", "east");
   const Account west = Start("west", "west");
   const auto bank = ElectedCoordinator::Start(net, "bank", options).value();
-  const Outcome first = Pay(*bank, "a");
+  CommitOptions at_decision;
+  at_decision.await_apply = false;
+  const std::vector<std::string> first = Pay(*bank, "a", at_decision);
 
-  // A commit is reported before it is applied, so branches may be prepared.
+  // That commit has not been awaited, so its branches may still be prepared.
   server.Kill();
   ASSERT_EQ(Session(standby).Run("SELECT pg_promote()"), "t");
-  EXPECT_THAT(Pay(*bank, "b").results,
-              ::testing::ElementsAre("99998", "100002"));
-  EXPECT_EQ(Pay(*bank, "a").results, first.results);
+  EXPECT_THAT(Pay(*bank, "b"), ::testing::ElementsAre("99998", "100002"));
+  EXPECT_EQ(Pay(*bank, "a"), first);
 }
 
 TEST_F(ElectedStoresTest, AReaderThatLocksNeverSeesHalfATransfer) {

@@ -44,8 +44,7 @@ TEST_P(ServiceLossTest, TheLastCommitShowsABackupOfLogAndDataTogether) {
   ASSERT_EQ(InEast(Save(data_tables)), "");
   ASSERT_EQ(InLogs(Save(log_tables, "name IN ('bank', 'bank.home')")), "");
   const auto pay = [&](const std::string& key) {
-    return bank->RunOnceOrError(key, {{"east", key + " -1"}}, kPatience)
-        .status();
+    return bank->Commit(key, {{"east", key + " -1"}}, kPatience).status();
   };
   StartBank();
   ASSERT_EQ(pay("lost"), absl::OkStatus());

@@ -13,9 +13,11 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/audit/markers.h"
 #include "tests/adapters/elected/account.h"
 #include "tests/adapters/elected/servers/service.h"
 #include "tests/cli/txn/txn_tool.h"
+#include "tests/support/commit_matchers.h"
 #include "tests/support/memory_log_store.h"
 #include "tests/support/real_time.h"
 #include "tests/support/resource_calls.h"
@@ -72,7 +74,8 @@ TEST_P(ServiceLossTest, TheFunctionsReachTheMarkersThroughTheResource) {
             "");
   EXPECT_THAT(LossOf(Start("east")), HasSubstr("AcceptLoss"));
   roles.erase("east");
-  EXPECT_TRUE(data["east"]->Identify("east").value().has_markers);
+  EXPECT_TRUE(internal::ResourceAccess::AnnouncesMarkers(
+      data["east"]->Identify("east").value()));
   MemoryLogStore own_log;
   EXPECT_THAT(
       AcceptLoss({{"east", &own_log, data["east"].get()}}).value().losses,
@@ -99,7 +102,9 @@ TEST_P(ServiceLossTest, DataThatGoesBackDuringATermStopsItsParticipant) {
   ASSERT_EQ(data["east"]->Fence(
                 "east", data["east"]->Identify("east").value().epoch + 1),
             absl::OkStatus());
-  EXPECT_THAT(data["east"]->FenceWithMarkers("east", 100, {}).ToString(),
+  EXPECT_THAT(internal::ResourceAccess::FenceWithMarkers(data["east"].get(),
+                                                         "east", 100, {})
+                  .ToString(),
               ContainsRegex("DATA_LOSS.*lacks 3 of the commits"));
   StartBank();
   EXPECT_THAT(Accept(), HasSubstr("lacks 3 of the commits"));
@@ -265,17 +270,14 @@ TEST_P(ServiceLossTest, ALogThatGoesBackLosesNoCommit) {
 TEST_P(ServiceLossTest, ACallerLearnsWhoHasCommittedAKey) {
   StartAll();
   const auto run = [&](const std::string& key, const std::string& east) {
-    return bank->RunOnce(key, {{"east", east}, {"west", key + " 1"}}, kPatience)
-        .value();
+    return bank->Commit(key, {{"east", east}, {"west", key + " 1"}}, kPatience);
   };
   EXPECT_EQ(bank->LookUp("k", "east", kPatience).value(), std::nullopt);
-  EXPECT_FALSE(run("k", "k -1").key_has_committed);
+  const Words first = run("k", "k -1").value();
   EXPECT_EQ(bank->LookUp("k", "east", kPatience).value(), "99998");
-  const Outcome repeat = run("k", "k -1");
-  EXPECT_TRUE(repeat.ToStatus().ok() && repeat.key_has_committed);
-  EXPECT_TRUE(absl::IsAlreadyExists(run("k", "k -2").ToStatus()));
-  EXPECT_TRUE(
-      absl::IsFailedPrecondition(run("poor", "poor -999999").ToStatus()));
+  EXPECT_EQ(run("k", "k -1").value(), first);
+  EXPECT_TRUE(absl::IsAlreadyExists(run("k", "k -2").status()));
+  EXPECT_THAT(run("poor", "poor -999999"), IsRefusal("no funds"));
   EXPECT_EQ(bank->LookUp("poor", "west", kPatience).value(), std::nullopt);
   EXPECT_EQ(InEast("SELECT count(*) FROM entry"), "2");
 }
@@ -285,7 +287,7 @@ TEST_P(ServiceLossTest, SqlThatAlwaysFailsIsAWarning) {
   ASSERT_EQ(InEast("ALTER TABLE account RENAME TO renamed"), "");
   Eventually([&] {
     EXPECT_FALSE(
-        bank->RunOnce("k", {{"east", "k -1"}}, absl::Milliseconds(100)).ok());
+        bank->Commit("k", {{"east", "k -1"}}, absl::Milliseconds(100)).ok());
     return ::testing::Value(absl::StrJoin(roles["east"]->Status().warnings, ""),
                             ContainsRegex("failed all .*account"));
   });

@@ -10,7 +10,6 @@
 #include <future>
 #include <map>
 #include <memory>
-#include <optional>
 #include <stdexcept>
 #include <string>
 #include <thread>
@@ -25,6 +24,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/audit/markers.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/servers/postgres_server.h"
 #include "tests/servers/tcp_proxy.h"
@@ -37,6 +37,7 @@
 #include "trivet/adapters/sqlite/sqlite_resource.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/completion.h"
+#include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant_machine.h"
@@ -66,6 +67,10 @@ absl::StatusOr<std::string> Change(SqlSession& sql, const std::string& work,
       {SqlValue::Numeric(words.first), SqlValue::Numeric(words.second)});
   if (rows.empty()) return absl::FailedPreconditionError("no funds");
   return rows[0][0].text;
+}
+
+absl::Status Fence(Resource* east, Epoch epoch) {
+  return internal::ResourceAccess::FenceWithMarkers(east, "east", epoch, {});
 }
 
 struct Network : InProcessTransport {
@@ -134,8 +139,8 @@ struct Pace : ::testing::Test {
 
   absl::Status Pay(const std::string& work) {
     return bank
-        ->RunOnceOrError(absl::StrCat("key-", ++keys),
-                         {{"east", work}, {"west", work}}, kPatience)
+        ->Commit(absl::StrCat("key-", ++keys), {{"east", work}, {"west", work}},
+                 kPatience, payment)
         .status();
   }
   void PayAtOnce(int clients, int each, const std::string& work) {
@@ -149,18 +154,21 @@ struct Pace : ::testing::Test {
   }
 
   // These call east's resource directly.
-  void FenceEast() {
-    ASSERT_EQ(Open("east").FenceWithMarkers("east", 1, {}), absl::OkStatus());
-  }
+  void FenceEast() { ASSERT_EQ(Fence(&Open("east"), 1), absl::OkStatus()); }
   std::future<Vote> Prepare(uint64_t sequence, const std::string& work,
                             bool has_key = true) {
     std::promise<Vote> vote;
     std::future<Vote> result = vote.get_future();
-    data["east"]->PrepareOnce({"bank#1", {1, sequence}},
-                              has_key ? absl::StrCat(sequence) : "", work,
-                              [to = std::move(vote)](Vote given) mutable {
-                                to.set_value(std::move(given));
-                              });
+    const TxnId id = {"bank#1", {1, sequence}};
+    auto done = [to = std::move(vote)](Vote given) mutable {
+      to.set_value(std::move(given));
+    };
+    if (has_key) {
+      data["east"]->PrepareOnce(id, {absl::StrCat(sequence), work},
+                                std::move(done));
+    } else {
+      data["east"]->Prepare(id, work, std::move(done));
+    }
     return result;
   }
   void Commit(uint64_t sequence) {
@@ -181,6 +189,7 @@ struct Pace : ::testing::Test {
   ElectedOptions where = {"file://" + folder.Sub("logs"), /*create=*/true};
   PostgresResourceOptions tuning;
   CoordinatorOptions timing;
+  CommitOptions payment;
   std::function<void(SqlSession&)> in_east = [](SqlSession&) {};
   std::atomic<int> keys{0};
   std::atomic<int> runs{0};
@@ -196,6 +205,7 @@ INSTANTIATE_TEST_SUITE_P(IsSqlite, PaceTest, ::testing::Bool());
 
 TEST_P(PaceTest, ADepositCanBeSpentAtOnceEvenIfItsCommitIsLost) {
   timing.resend_max = timing.resend_min = absl::Milliseconds(20);
+  payment.await_apply = false;
   StartAll();
   for (int i = 0; i < 40; ++i) {
     transport.loses_decisions = i % 2 == 0;
@@ -273,13 +283,12 @@ TEST_F(Pace, ALineServesTheRequestsThatCanProceed) {
   ASSERT_EQ(office.Run("BEGIN; SELECT id FROM account WHERE id = 1 FOR UPDATE"),
             "1");
   const auto send = [&](const std::string& work) {
-    RunOptions options;
-    options.key = absl::StrCat("key-", ++keys);
+    CommitOptions options;
     options.line = "account 2";
-    return bank->RunOnceOrErrorAsync(options, {{"east", work}}, 2 * kPatience,
-                                     kFuture);
+    return bank->CommitAsync(absl::StrCat("key-", ++keys), {{"east", work}},
+                             2 * kPatience, kFuture, options);
   };
-  std::vector<std::future<absl::StatusOr<std::vector<std::string>>>> baskets(4);
+  std::vector<std::future<CommitResult>> baskets(4);
   for (auto& basket : baskets) basket = send("1 1");
   for (int i = 0; i < 10; ++i)
     ASSERT_EQ(send("2 1").get().status(), absl::OkStatus());
@@ -365,8 +374,7 @@ TEST_F(Pace, ARequestLocksNoRowWhileOneOfItsParticipantsIsCutOff) {
   in_east = [this](SqlSession&) { ++runs; };
   StartAll();
   const auto pay = [&](absl::Duration timeout) {
-    return bank
-        ->RunOnceOrError("k", {{"east", "1 1"}, {"absent", "1 1"}}, timeout)
+    return bank->Commit("k", {{"east", "1 1"}, {"absent", "1 1"}}, timeout)
         .status();
   };
   EXPECT_THAT(pay(absl::Seconds(1)).ToString(),
@@ -458,8 +466,8 @@ TEST_F(Pace, TheRepeatOfARequestThatHasTimedOutGivesWay) {
     if (sql.context().key == "slow") sql.Run("SELECT pg_sleep(3600)");
   };
   StartAll();
-  bank->RunOnceAsync({std::nullopt, "slow"}, {{"east", "3 1"}}, kNever,
-                     [](const absl::StatusOr<Outcome>&) {});
+  bank->CommitAsync("slow", {{"east", "3 1"}}, kNever,
+                    [](const CommitResult&) {});
   Eventually([&] { return !data["east"]->SafetyWarnings().empty(); });
   EXPECT_THAT(data["east"]->SafetyWarnings(),
               ::testing::ElementsAre(HasSubstr("still running")));
@@ -507,12 +515,11 @@ TEST_F(Pace, ALeaderThatIsFrozenInItsOwnTransactionBlocksNoFence) {
           [](SqlSession&, const std::string&) { return std::string(); })
           .value();
   Session office(Url("east"));
-  ASSERT_EQ(frozen->FenceWithMarkers("east", 1, {}), absl::OkStatus());
+  ASSERT_EQ(Fence(frozen.get(), 1), absl::OkStatus());
   ASSERT_EQ(office.Run("BEGIN; SELECT 1 FROM trivet_participant FOR UPDATE"),
             "1");
-  auto fenced = std::async(std::launch::async, [&] {
-    return frozen->FenceWithMarkers("east", 2, {});
-  });
+  auto fenced =
+      std::async(std::launch::async, [&] { return Fence(frozen.get(), 2); });
   Eventually([&] {
     return Session(postgres).Run("SELECT 1 FROM pg_locks WHERE NOT granted") ==
            "1";
@@ -520,7 +527,7 @@ TEST_F(Pace, ALeaderThatIsFrozenInItsOwnTransactionBlocksNoFence) {
   proxy.Hold(/*to_server=*/true, /*to_client=*/true);
   ASSERT_EQ(office.Run("COMMIT"), "");
   Resource& next = Open("east");
-  Eventually([&] { return next.FenceWithMarkers("east", 3, {}).ok(); });
+  Eventually([&] { return Fence(&next, 3).ok(); });
   EXPECT_FALSE(fenced.get().ok());
 }
 
@@ -574,9 +581,11 @@ TEST_F(Pace, AnApplicationsOwnErrorCodeIsARefusal) {
             "'; END $$");
   };
   FenceEast();
+  uint64_t sequence = 0;
   for (const char* const next : {"45000", "U0001", "PX001", "44000", "40001"}) {
     code = next;
-    EXPECT_EQ(Prepare(1, "1 1").get().is_refusal, code != "40001") << code;
+    EXPECT_EQ(Prepare(++sequence, "1 1").get().is_refusal, code != "40001")
+        << code;
   }
 }
 

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
@@ -98,7 +97,7 @@ struct Parts : ::testing::Test {
                        [&](Envelope e) { (*east)->Receive(std::move(e)); });
     transport.Register("bank",
                        [&](Envelope e) { bank->Receive(std::move(e)); });
-    absl::Status status = bank->RunOrError({{"east", work}}).status();
+    absl::Status status = bank->TryCommit({{"east", work}}).status();
     Eventually([&] { return bank->Status().unfinished.empty(); });
     transport.Unregister("east");
     transport.Unregister("bank");
@@ -114,12 +113,12 @@ struct Parts : ::testing::Test {
     absl::Status status = east->AwaitServing(kPatience);
     status.Update(bank->AwaitServing(kPatience));
     // Without a key, which the files do not support.
-    std::future<absl::StatusOr<Outcome>> outcome;
+    std::future<CommitResult> result;
     if (!status.ok() || !bank->With([&](Coordinator& role) {
-          outcome = role.RunAsync({{"east", work}}, kFuture);
+          result = role.TryCommitAsync({{"east", work}}, kFuture);
         }))
       return absl::InternalError(status.message());
-    status = outcome.get().value().ToStatus();
+    status = result.get().status();
     Eventually([&] { return bank->Status().unfinished.empty(); });
     return status;
   }
@@ -191,9 +190,10 @@ TEST_P(SqlResourceTest, ServesTheTransactionsOfSeveralProcesses) {
 }
 
 TEST_P(SqlResourceTest, ARefusalIsOneInADatabaseTransaction) {
-  EXPECT_EQ(
-      InDatabaseTransaction(Open(GetParam()).get(), "a -999999"),
-      absl::FailedPreconditionError("refused: resource.account: no funds"));
+  const absl::Status status =
+      InDatabaseTransaction(Open(GetParam()).get(), "a -999999");
+  EXPECT_TRUE(absl::IsFailedPrecondition(status)) << status;
+  EXPECT_EQ(status.message(), "refused: resource.account: no funds");
 }
 
 TEST_P(SqlResourceTest, OfAParticipantIsRefusedByResourceDatabase) {
@@ -231,8 +231,10 @@ TEST_P(ServiceUrlTest, TheToolListsABranchInDoubt) {
   ASSERT_EQ(bank->AwaitServing(kPatience), absl::OkStatus());
   EXPECT_EQ(TxnTool({{url}}), "0 unfinished\n");
   ASSERT_TRUE(bank->With([](Coordinator& role) {
-    role.RunAsync({{"east", kWork}, {"absent", ""}}, {absl::Hours(1)},
-                  [](const auto& /*outcome*/) {});
+    CommitOptions patient;
+    patient.prepare_timeout = absl::Hours(1);
+    role.TryCommitAsync(
+        {{"east", kWork}, {"absent", ""}}, [](const CommitResult&) {}, patient);
   }));
   Eventually([&] { return !east->Status().unfinished.empty(); });
   for (const std::string& source : {url, url + "?log=east"}) {

@@ -12,6 +12,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/cli/txn/txn_command.h"
+#include "src/txn/audit/markers.h"
 #include "tests/adapters/elected/account.h"
 #include "tests/adapters/elected/servers/service.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
@@ -21,7 +22,6 @@
 #include "tests/support/sqlite_file.h"
 #include "trivet/adapters/elected/elected.h"
 #include "trivet/adapters/postgres/postgres_resource.h"
-#include "trivet/txn/coordinator.h"
 #include "trivet/txn/role_status.h"
 #include "trivet/txn/transaction.h"
 
@@ -266,12 +266,7 @@ TEST_F(ServiceOnSqlite, ABranchInABackupIsCommittedAndNotCountedAsLost) {
 TEST_F(Service, TheToolShowsLongWorkWhole) {
   StartAll();
   const std::string work = std::string(100, 'k') + " -1";
-  EXPECT_TRUE(bank->With([&](Coordinator& role) {
-    role.RunAsync({{"east", work}, {"absent", ""}}, {absl::Hours(1)},
-                  [](const auto& /*outcome*/) {});
-  }));
-  Eventually([&] { return !roles["east"]->Status().unfinished.empty(); });
-  const std::string id = roles["east"]->Status().unfinished.at(0).id.ToString();
+  const std::string id = PrepareAt("east", work).ToString();
   Eventually([&] {
     return ::testing::Value(TxnTool({Sources(), id}), HasSubstr(work));
   });
@@ -366,7 +361,7 @@ TEST_F(Service, OneAcceptancePassesAllTermsThatALogHasLost) {
   StartBank();
   ASSERT_EQ(bank->AwaitServing(kPatience), absl::OkStatus());
   Start("east");
-  bank->RunOnce("f", {{"east", "f 0"}}, absl::Seconds(1)).IgnoreError();
+  bank->Commit("f", {{"east", "f 0"}}, absl::Seconds(1)).IgnoreError();
   EXPECT_THAT(LossOf(*bank), HasSubstr("gone back in time"));
   roles.clear();
   EXPECT_THAT(Accept(), HasSubstr("accepted: "));
@@ -448,14 +443,15 @@ TEST_F(Service, TheToolAbortsTheBranchOfAnAbsentParticipant) {
 TEST_F(Service, TermsWithoutTheRightToMarkersWarnAndRaiseNoAlarm) {
   StartAll();
   ASSERT_EQ(InEast("CREATE ROLE app LOGIN; GRANT ALL ON account, entry, "
-                   "trivet_participant, trivet_request TO app"),
+                   "trivet_participant, trivet_request, trivet_refusal TO app"),
             "");
   EXPECT_THAT(TxnTool({{Url("east", "app")}}),
               HasSubstr("not read: the losses in"));
   roles.erase("east");
   data.erase("east");
   AwaitWarning(Start("east", "app"), "lost commits go unnoticed");
-  EXPECT_FALSE(data["east"]->Identify("east").value().has_markers);
+  EXPECT_FALSE(internal::ResourceAccess::AnnouncesMarkers(
+      data["east"]->Identify("east").value()));
   ASSERT_EQ(Pay("unmarked"), absl::OkStatus());
   AwaitQuiet();
   Start("east");
@@ -471,7 +467,7 @@ TEST_F(Service, AStandbyNamesTheLeaderAndChecksItsData) {
   where.standby_refuses = true;
   const auto standby = ElectedCoordinator::Start(net, "bank", where).value();
   EXPECT_EQ(
-      standby->RunOnce("k", {{"west", "k 1"}}, kPatience).status(),
+      standby->Commit("k", {{"west", "k 1"}}, kPatience).status(),
       absl::UnavailableError(
           "role \"bank\": it stands by; send the request to \"10.0.0.1:80\""));
   const auto wrong =

@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/time.h"
@@ -32,6 +31,7 @@
 #include "trivet/adapters/postgres/postgres_resource.h"
 #include "trivet/adapters/sqlite/sqlite_resource.h"
 #include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/host/completion.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/resource.h"
@@ -112,8 +112,7 @@ struct Service : ::testing::Test {
   absl::Status Pay(const std::string& key,
                    const std::string& from = "east") const {
     return bank
-        ->RunOnceOrError(key, {{from, key + " -1"}, {"west", key + " 1"}},
-                         kPatience)
+        ->Commit(key, {{from, key + " -1"}, {"west", key + " 1"}}, kPatience)
         .status();
   }
   void AwaitQuiet() const {
@@ -125,30 +124,29 @@ struct Service : ::testing::Test {
   // East votes yes and stops. West commits, and the caller is told so.
   std::string CommitWithoutEast() {
     roles.erase("west");
-    std::promise<Outcome> paid;
-    std::future<Outcome> told = paid.get_future();
-    EXPECT_TRUE(bank->With([&](Coordinator& role) {
-      role.RunAsync({{"east", "split -1"}, {"west", "split 1"}},
-                    {kPatience, "split"},
-                    [&](const absl::StatusOr<Outcome>& outcome) {
-                      paid.set_value(outcome.value());
-                    });
-    }));
+    CommitOptions options;
+    options.prepare_timeout = kPatience;
+    options.await_apply = false;
+    std::future<CommitResult> told =
+        bank->CommitAsync("split", {{"east", "split -1"}, {"west", "split 1"}},
+                          2 * kPatience, kFuture, options);
     Eventually([&] { return !roles.at("east")->Status().unfinished.empty(); });
+    const TxnId id = roles.at("east")->Status().unfinished.at(0).id;
     // Its vote leaves before its answer to this.
     EXPECT_TRUE(bank->LookUp("first", "east", kPatience).ok());
     roles.erase("east");
     Start("west");
-    const Outcome outcome = told.get();
-    EXPECT_EQ(outcome.ToStatus(), absl::OkStatus());
-    return outcome.id.ToString();
+    EXPECT_EQ(told.get().status(), absl::OkStatus());
+    return id.ToString();
   }
 
   // `name` votes yes, and the other participant never does.
-  TxnId PrepareAt(const std::string& name) {
+  TxnId PrepareAt(const std::string& name, const std::string& work = "k -1") {
+    CommitOptions patient;
+    patient.prepare_timeout = absl::Hours(1);
     EXPECT_TRUE(bank->With([&](Coordinator& role) {
-      role.RunAsync({{name, "k -1"}, {"absent", ""}}, {absl::Hours(1)},
-                    [](const auto& /*outcome*/) {});
+      role.TryCommitAsync(
+          {{name, work}, {"absent", ""}}, [](const CommitResult&) {}, patient);
     }));
     Eventually([&] { return !roles[name]->Status().unfinished.empty(); });
     return roles[name]->Status().unfinished.at(0).id;
@@ -167,7 +165,7 @@ struct Service : ::testing::Test {
     AwaitCommitAtWest();
     EXPECT_EQ(InLogs(Restore(log_tables, "name = 'bank'")), "");
     EXPECT_TRUE(absl::IsDataLoss(
-        bank->RunOnce("other", {{"west", "other 0"}}, kPatience).status()));
+        bank->Commit("other", {{"west", "other 0"}}, kPatience).status()));
     return id;
   }
 
@@ -240,8 +238,8 @@ struct Service : ::testing::Test {
   }
 
   const Words data_tables = {
-      "account",       "entry",        "trivet_participant", "trivet_request",
-      "trivet_marker", "trivet_tally", "trivet_term"};
+      "account",        "entry",         "trivet_participant", "trivet_request",
+      "trivet_refusal", "trivet_marker", "trivet_tally",       "trivet_term"};
   const Words log_tables = {"trivet_log", "trivet_log_batch"};
   const bool is_sqlite;
   const TempDir folder{WhereSyncsAreCheap()};

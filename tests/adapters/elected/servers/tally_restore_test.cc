@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/audit/markers.h"
 #include "tests/adapters/elected/servers/service.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/support/real_time.h"
@@ -22,6 +23,7 @@ namespace {
 
 using ::testing::ContainsRegex;
 using ::testing::HasSubstr;
+using ::trivet::internal::ResourceAccess;
 
 constexpr char kRestoreShop[] =
     "BEGIN; INSERT INTO trivet_tally VALUES ('east', 'shop#1', 1, 6, 5, 77, 1, "
@@ -81,15 +83,17 @@ TEST_F(TallyRestoreTest, AFindingDoesNotOverwriteATallyThatIsBeingRestored) {
   StartAndCount();
   roles.erase("east");
   auto& east = *data["east"];
-  ASSERT_EQ(east.FenceWithMarkers("east", 100, {}), absl::OkStatus());
+  ASSERT_EQ(ResourceAccess::FenceWithMarkers(&east, "east", 100, {}),
+            absl::OkStatus());
   Session dba(Url("east"));
   ASSERT_EQ(dba.Run("BEGIN; LOCK trivet_marker"), "");
   AuditRequest request;
   request.last_commit = TxnNumber{1, 9};
   std::promise<absl::StatusOr<AuditResult>> audited;
   auto result = audited.get_future();
-  east.Audit(InEast("SELECT coordinator FROM trivet_tally"), request,
-             [&](const auto& found) { audited.set_value(found); });
+  ResourceAccess::MarkersOf(&east)->Audit(
+      InEast("SELECT coordinator FROM trivet_tally"), request,
+      [&](const auto& found) { audited.set_value(found); });
   // The audit has read the tally when it waits for the markers.
   Eventually([&] {
     return InEast(
@@ -105,14 +109,15 @@ TEST_F(TallyRestoreTest, AWaiverDoesNotOverwriteATallyThatIsBeingRestored) {
   StartAndCount();
   roles.erase("east");
   auto& east = *data["east"];
-  ASSERT_EQ(east.FenceWithMarkers("east", 100, {}), absl::OkStatus());
+  ASSERT_EQ(ResourceAccess::FenceWithMarkers(&east, "east", 100, {}),
+            absl::OkStatus());
   Session dba(Url("east"));
   ASSERT_EQ(dba.Run("BEGIN; UPDATE trivet_tally SET origin_epoch = 77"), "");
   AuditRequest request;
   request.waive_below = TxnNumber{1, 9};
   Awaiter<absl::StatusOr<AuditResult>> audited;
-  east.Audit(InEast("SELECT coordinator FROM trivet_tally"), request,
-             audited.Done());
+  ResourceAccess::MarkersOf(&east)->Audit(
+      InEast("SELECT coordinator FROM trivet_tally"), request, audited.Done());
   CommitOnceItBlocks(&dba);
   EXPECT_EQ(audited.Wait().status(), absl::OkStatus());
   EXPECT_EQ(
@@ -124,18 +129,19 @@ TEST_F(TallyRestoreTest, AFirstAuditDoesNotOverwriteARestoredTally) {
   StartAndCount();
   roles.erase("east");
   auto& east = *data["east"];
-  ASSERT_EQ(east.FenceWithMarkers("east", 100, {}), absl::OkStatus());
+  ASSERT_EQ(ResourceAccess::FenceWithMarkers(&east, "east", 100, {}),
+            absl::OkStatus());
   Session dba(Url("east"));
   ASSERT_EQ(dba.Run(kRestoreShop), "");
   AuditRequest request;
   request.horizon = request.advance_to = TxnNumber{1, 9};
   Awaiter<absl::StatusOr<AuditResult>> first;
-  east.Audit("shop#1", request, first.Done());
+  ResourceAccess::MarkersOf(&east)->Audit("shop#1", request, first.Done());
   CommitOnceItBlocks(&dba);
   EXPECT_THAT(first.Wait().status().ToString(),
               ContainsRegex("UNAVAILABLE.*shop#1.*try again"));
   Awaiter<absl::StatusOr<AuditResult>> second;
-  east.Audit("shop#1", request, second.Done());
+  ResourceAccess::MarkersOf(&east)->Audit("shop#1", request, second.Done());
   EXPECT_EQ(second.Wait().status(), absl::OkStatus());
   EXPECT_EQ(InEast(kOriginOfShop), "77");
 }
@@ -148,7 +154,8 @@ TEST_F(TallyRestoreTest, ANewTermDoesNotOverwriteARestoredTally) {
   Session dba(Url("east"));
   ASSERT_EQ(dba.Run(kRestoreShop), "");
   const auto begin_term = [&] {
-    return east.FenceWithMarkers("east", 101, {TxnId{"shop#1", {1, 9}}});
+    return ResourceAccess::FenceWithMarkers(&east, "east", 101,
+                                            {TxnId{"shop#1", {1, 9}}});
   };
   std::future<absl::Status> first = std::async(std::launch::async, begin_term);
   CommitOnceItBlocks(&dba);

@@ -7,6 +7,7 @@
 #include <future>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -14,6 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -21,13 +23,18 @@
 #include "tests/servers/foreign_client.h"
 #include "tests/servers/server_process.h"
 #include "tests/support/certificates.h"
+#include "tests/support/commit_matchers.h"
 #include "tests/support/real_time.h"
+#include "tests/support/sqlite_file.h"
 #include "tests/support/temp_dir.h"
+#include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/elected/elected.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/adapters/node/node.h"
 #include "trivet/adapters/sqlite/sqlite_resource.h"
 #include "trivet/txn/coordinator_client.h"
+#include "trivet/txn/participant_machine.h"
+#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace front_end_test {
@@ -59,6 +66,7 @@ struct FrontEndTest : ::testing::Test {
     const auto net = [&](size_t i) {
       return RoleNetwork(nodes[i]->executor(), nodes[i]->transport());
     };
+    data = SqliteResource::Open(folder.Sub("east"), account).value();
     east = ElectedParticipant::Start(net(2), "east", data.get(), where).value();
     banks[0] = ElectedCoordinator::Start(net(0), "bank", where).value();
     ASSERT_EQ(banks[0]->AwaitServing(kPatience), absl::OkStatus());
@@ -70,9 +78,12 @@ struct FrontEndTest : ::testing::Test {
     return OpenCoordinatorClient({"bank", Banks(), caller, TlsOf(certificate)});
   }
 
-  static absl::StatusOr<std::vector<std::string>> Pay(CoordinatorClient& bank,
-                                                      const std::string& key) {
-    return bank.RunOnceOrError(key, {{"east", key + " -1"}}, kPatience);
+  static CommitResult Pay(CoordinatorClient& bank, const std::string& key) {
+    return bank.Commit(key, {{"east", key + " -1"}}, kPatience);
+  }
+
+  std::string Entries() const {
+    return SqliteFile(folder.Sub("east")).Run("SELECT count(*) FROM entry");
   }
 
   std::string Socket(const char* name) const {
@@ -83,8 +94,9 @@ struct FrontEndTest : ::testing::Test {
   std::optional<Certificates> certificates;
   std::array<std::string, 3> addresses = {Socket("bank-1"), Socket("bank-2"),
                                           Socket("east")};
-  const std::unique_ptr<SqliteResource> data =
-      SqliteResource::Open(folder.Sub("east"), SqliteAccount()).value();
+  std::mutex confirming;
+  SqliteResourceOptions account = SqliteAccount();
+  std::unique_ptr<SqliteResource> data;
   std::array<std::unique_ptr<Node>, 3> nodes;
   std::unique_ptr<ElectedParticipant> east;
   std::array<std::unique_ptr<ElectedCoordinator>, 2> banks;
@@ -109,6 +121,7 @@ TEST_F(FrontEndTest, TheGuidesCoordinatorServes) {
   options.net.listen = east_addresses;
   nodes[2] = Node::Open(options).value();
   const RoleNetwork east_net(nodes[2]->executor(), nodes[2]->transport());
+  data = SqliteResource::Open(folder.Sub("east"), account).value();
   east = ElectedParticipant::Start(east_net, "east", data.get(), where).value();
   EXPECT_THAT(Pay(*Open("web", "").value(), "a").value(), ElementsAre("99999"));
 }
@@ -123,8 +136,8 @@ TEST_F(FrontEndTest, TheGuidesCallWorks) {
   options.caller = "web";
   const auto bank = OpenCoordinatorClient(options).value();
 
-  const absl::StatusOr<std::vector<std::string>> results = bank->RunOnceOrError(
-      "order-17", {{"east", "rent -40"}}, absl::Minutes(1));
+  const CommitResult results =
+      bank->Commit("order-17", {{"east", "rent -40"}}, absl::Minutes(1));
   // [/call]
   EXPECT_THAT(results.value(), ElementsAre("99960"));
 }
@@ -153,6 +166,70 @@ TEST_F(FrontEndTest, ManyFollowTheLeaderAndPayOnce) {
               ElementsAre(absl::StrCat(100000 - kFrontEnds * kEach - 1)));
 }
 
+TEST_F(FrontEndTest, ARefusalAndItsRepeatKeepTheHandlersCodeAndMessage) {
+  account.reserve = [](SqlSession&, const std::string&) {
+    return absl::OutOfRangeError("sold out");
+  };
+  StartAll();
+  const auto bank = Open("web", "").value();
+  for (const bool is_repeat : {false, true}) {
+    const absl::Status error = Pay(*bank, "a").status();
+    EXPECT_TRUE(absl::IsFailedPrecondition(error)) << error;
+    EXPECT_EQ(RefusalOf(error), absl::OutOfRangeError("sold out"));
+    EXPECT_EQ(IsRepeatedRefusal(error), is_repeat) << error;
+    EXPECT_TRUE(TxnIdOf(error).has_value());
+    banks[0] = nullptr;  // The other candidate gets the repeat.
+  }
+}
+
+TEST_F(FrontEndTest, AReadOfTheDatabaseSeesEachReportedCommit) {
+  StartAll();
+  const auto bank = Open("web", "").value();
+  for (int count = 1; count <= 30; ++count) {
+    ASSERT_THAT(Pay(*bank, absl::StrCat(count)), HasCommitted());
+    ASSERT_EQ(Entries(), absl::StrCat(count));
+  }
+}
+
+TEST_F(FrontEndTest, OnlyAwaitApplyWaitsForASlowParticipant) {
+  // The wait for a participant ends by itself after 2.5 s.
+  constexpr absl::Duration kMostOfTheWait = absl::Seconds(2);
+  account.confirm = [this](SqlSession& sql, const std::string& work) {
+    const std::scoped_lock lock(confirming);
+    AddEntry(sql, work);
+  };
+  StartAll();
+  const auto bank = Open("web", "").value();
+  int count = 0;
+  const auto time_of_commit = [&](bool await_apply) {
+    CommitOptions options;
+    options.await_apply = await_apply;
+    const std::string key = absl::StrCat(++count);
+    std::unique_lock hold_up(confirming);
+    const absl::Time begin = absl::Now();
+    EXPECT_THAT(bank->Commit(key, {{"east", key + " -1"}}, kPatience, options),
+                HasCommitted());
+    const absl::Duration time = absl::Now() - begin;
+    hold_up.unlock();
+    Eventually([&] { return Entries() == key; });
+    return time;
+  };
+  // A slow machine only needs more attempts.
+  Eventually([&] { return time_of_commit(false) < kMostOfTheWait; });
+  EXPECT_GT(time_of_commit(true), kMostOfTheWait);
+}
+
+TEST_F(FrontEndTest, AnOversizedResultIsAnInvalidArgumentAndNoRefusal) {
+  account.reserve = [](SqlSession&, const std::string&) {
+    return std::string(ParticipantOptions().max_work_bytes, 'x');
+  };
+  StartAll();
+  const absl::Status error = Pay(*Open("web", "").value(), "a").status();
+  EXPECT_TRUE(absl::IsInvalidArgument(error)) << error;
+  EXPECT_THAT(error.ToString(), HasSubstr("max_work_bytes"));
+  EXPECT_EQ(RefusalOf(error), absl::OkStatus());
+}
+
 TEST_F(FrontEndTest, WithTlsTheCertificateNamesTheCaller) {
   certificates.emplace(std::map<std::string, std::string>{
       {"bank", "DNS:bank"}, {"east", "DNS:east"}, {"web", "DNS:web"}});
@@ -179,6 +256,8 @@ TEST_F(FrontEndTest, AClientInPythonNeedsOnlyTheProtoFile) {
   banks[0] = nullptr;
   EXPECT_EQ(python.Ask("rent -60000"), "COMMITTED 40000");
   EXPECT_EQ(python.Ask("car -60000"), "REFUSED no funds");
+  EXPECT_THAT(python.Ask("car -60000"),
+              ::testing::ContainsRegex("^REFUSED this repeats .*: no funds$"));
 }
 
 }  // namespace

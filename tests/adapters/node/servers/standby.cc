@@ -43,9 +43,11 @@ int main(int argc, char** argv) {
       bank.emplace(*node, "bank", log.get(), patient);
       std::cout << "leading\n";
     } else {
-      const auto outcome = (*bank)->Run({{"a", "w"}, {"b", "w"}});
+      // The test freezes leaders between a decision and its application.
+      trivet::CommitOptions at_decision;
+      at_decision.await_apply = false;
       const bool committed =
-          outcome.ok() && outcome->decision == trivet::Decision::kCommit;
+          (*bank)->TryCommit({{"a", "w"}, {"b", "w"}}, at_decision).ok();
       std::cout << (committed ? "commit" : "no commit") << "\n";
     }
   }
