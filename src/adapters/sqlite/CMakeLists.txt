@@ -18,6 +18,7 @@ trivet_library(
           locks/wait_file.cc
           locks/waiter_table.cc
   TXN_SOURCES database/sqlite_database.cc
+              resource/sqlite_keys.cc
               resource/sqlite_markers.cc
               resource/sqlite_resource.cc
               resource/sqlite_session.cc

@@ -38,7 +38,7 @@ endif()
 
 if(TARGET trivet_txn AND TARGET trivet_testkit)
   trivet_test(NAME sqlite_resource_test SOURCES sqlite_repair_test.cc sqlite_resource_test.cc
-              sqlite_modes_test.cc
+              sqlite_modes_test.cc sqlite_refusal_test.cc
               DEPS trivet::inprocess trivet::thread trivet::sqlite trivet::testkit SQLite3::SQLite3)
 endif()
 

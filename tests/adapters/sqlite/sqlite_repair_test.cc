@@ -10,6 +10,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/audit/markers.h"
 #include "tests/adapters/elected/account.h"
 #include "tests/support/memory_log_store.h"
 #include "tests/support/real_time.h"
@@ -37,7 +38,7 @@ struct SqliteRepairTest : ::testing::Test {
   void SetUp() override {
     StartBank();
     ASSERT_EQ(StartEast(), absl::OkStatus());
-    for (int i = 0; i < 3; ++i) last = Pay();
+    for (int i = 0; i < 3; ++i) Pay();
   }
   void TearDown() override {
     Bank();
@@ -73,11 +74,9 @@ struct SqliteRepairTest : ::testing::Test {
     East();
     data = SqliteResource::Open(folder.Sub("new"), SqliteAccount()).value();
   }
-  TxnId Pay() const {
-    const Outcome paid = bank->Run({{"east", "k 1"}}).value();
-    EXPECT_EQ(paid.ToStatus(), absl::OkStatus());
+  void Pay() const {
+    EXPECT_EQ(bank->TryCommit({{"east", "k 1"}}).status(), absl::OkStatus());
     Eventually([&] { return bank->Status().unfinished.empty(); });
-    return paid.id;
   }
 
   const TempDir folder{WhereSyncsAreCheap()};
@@ -90,11 +89,16 @@ struct SqliteRepairTest : ::testing::Test {
       SqliteResource::Open(folder.Sub("east"), SqliteAccount()).value();
   std::unique_ptr<Coordinator> bank;
   std::unique_ptr<Participant> east;
-  TxnId last;
 };
 
 TEST_F(SqliteRepairTest, MarkersOutliveALostLog) {
-  EXPECT_TRUE(data->Identify("east").value().has_markers);
+  EXPECT_TRUE(internal::ResourceAccess::AnnouncesMarkers(
+      data->Identify("east").value()));
+  const TxnId last =
+      TxnId::Parse(SqliteFile(folder.Sub("east"))
+                       .Run("SELECT coordinator || '/' || epoch || '.' || "
+                            "sequence FROM trivet_marker ORDER BY sequence"))
+          .value();
   log = &new_log;
   EXPECT_TRUE(absl::IsDataLoss(StartEast()));
   EXPECT_EQ(InspectTransaction({East()}, last).value().decision,
@@ -141,8 +145,11 @@ TEST_F(SqliteRepairTest, AParticipantAloneAcceptsABackupInTwoCalls) {
 }
 
 TEST_F(SqliteRepairTest, ResolvingLeavesNeitherDoubtNorVerdict) {
-  bank->RunAsync({{"east", "k 1"}, {"absent", ""}}, {absl::Hours(1)},
-                 [](const auto& /*outcome*/) {});
+  CommitOptions patient;
+  patient.prepare_timeout = absl::Hours(1);
+  bank->TryCommitAsync(
+      {{"east", "k 1"}, {"absent", ""}}, [](const CommitResult& /*result*/) {},
+      patient);
   Eventually([&] { return !east->InDoubt().empty(); });
   const TxnId id = InspectRoles({East()}).value().transactions.at(0).id;
   Bank();

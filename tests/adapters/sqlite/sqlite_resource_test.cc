@@ -445,7 +445,8 @@ TEST_F(SqliteResourceTest, OpensTheGoldenTables) {
   EXPECT_EQ(SqliteFile(folder.Sub("marked"))
                 .Run(GoldenSql("sqlite_resource_v1.sql") +
                      GoldenSql("sqlite_markers_v1.sql") +
-                     GoldenSql("sqlite_branch_time_v1.sql") + kTables),
+                     GoldenSql("sqlite_branch_time_v1.sql") +
+                     GoldenSql("sqlite_refusal_v1.sql") + kTables),
             Query(kTables));
   const auto resource = SqliteResource::Open(golden, Options()).value();
   const auto identity = resource->Identify("east").value();

@@ -105,11 +105,12 @@ struct SqliteResourceOptions {
   Finish confirm;
   Finish cancel;
 
-  // An idempotency key is remembered for at least this long, by this machine's
-  // wall clock. If that clock jumps forward, keys expire early by at most a
-  // tenth of `key_retention`. After such a jump, each restart of the resource
-  // can make them expire earlier by another tenth. The participant periodically
-  // deletes older keys and markers. 1 s to infinite.
+  // An idempotency key, with its result or its refusal, is remembered for at
+  // least this long, by this machine's wall clock. If that clock jumps forward,
+  // keys expire early by at most a tenth of `key_retention`. After such a jump,
+  // each restart of the resource can make them expire earlier by another tenth.
+  // The participant periodically deletes older keys and markers. 1 s to
+  // infinite.
   absl::Duration key_retention = absl::Hours(24);
 
   SqliteOptions file = {};

@@ -29,12 +29,14 @@
 #include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/resource/aborted_branches.h"
 #include "src/adapters/sqlite/resource/slow_requests.h"
+#include "src/adapters/sqlite/resource/sqlite_keys.h"
 #include "src/adapters/sqlite/resource/sqlite_markers.h"
 #include "src/adapters/sqlite/resource/sqlite_session.h"
 #include "src/adapters/sqlite/tables.h"
 #include "src/adapters/sqlite/worker.h"
 #include "src/databases/expiry_clock.h"
 #include "src/databases/sql_markers.h"
+#include "src/databases/sql_refusals.h"
 #include "src/databases/sql_votes.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/fork_generation.h"
@@ -76,6 +78,9 @@ absl::Status MakeResourceTables(SqliteConnection* database) {
         {"trivet_request",
          "key BLOB PRIMARY KEY, work BLOB NOT NULL, result BLOB NOT NULL, "
          "committed INTEGER NOT NULL"},
+        {"trivet_refusal",
+         "key BLOB PRIMARY KEY, work BLOB NOT NULL, code INTEGER NOT NULL, "
+         "reason BLOB NOT NULL, refused INTEGER NOT NULL"},
         {"trivet_marker",
          "participant TEXT, coordinator TEXT, epoch INTEGER, sequence INTEGER, "
          "committed INTEGER NOT NULL, PRIMARY KEY (participant, coordinator, "
@@ -91,9 +96,13 @@ absl::Status MakeResourceTables(SqliteConnection* database) {
     absl::Status status = MakeTable(database, table, columns, 1);
     if (!status.ok()) return status;
   }
-  return database->Execute(
+  absl::Status status = database->Execute(
       "CREATE INDEX IF NOT EXISTS trivet_request_by_age "
       "ON trivet_request (committed)");
+  if (!status.ok()) return status;
+  return database->Execute(
+      "CREATE INDEX IF NOT EXISTS trivet_refusal_by_age "
+      "ON trivet_refusal (refused)");
 }
 
 // Adds the participant's row if the file has none.
@@ -219,26 +228,30 @@ class SqliteResourceImpl final : public SqliteResource, Markers {
   void PrepareOnce(const TxnId& id, KeyedWork request,
                    ResourceDone<Vote> done) override {
     if (!worker_->IsForked()) aborted_.Add(id);
+    const Epoch epoch = epoch_;
+    const bool stores_refusal = request.stores_refusal && !request.key.empty();
+    const auto branch = std::make_shared<const Request>(
+        Request{{id, std::move(request.key), TraceOfBranch(id)},
+                SqlValue::Blob(std::move(request.work))});
     Add<Vote>(
-        epoch_,
-        [this,
-         branch = TxnContext{id, std::move(request.key), TraceOfBranch(id)},
-         since = std::chrono::steady_clock::now(),
-         bytes = SqlValue::Blob(std::move(request.work))](SqliteSession& sql) {
-          sql.set_context(branch);
+        epoch,
+        [this, branch,
+         since = std::chrono::steady_clock::now()](SqliteSession& sql) {
+          sql.set_context(branch->context);
           return Reserve(
-              sql, bytes,
+              sql, branch->work,
               absl::FromChrono(std::chrono::steady_clock::now() - since));
         },
-        [this, id, trace = TraceOfBranch(id),
-         reply = std::move(done)](absl::StatusOr<Vote> vote) mutable {
-          if (!worker_->IsForked()) aborted_.Remove(id);
-          if (!trace.empty() && vote.ok() && vote->kind == Vote::kYes) {
-            const MutexLock lock(&mu_);
-            traces_[id] = std::move(trace);
+        [this, epoch, stores_refusal, branch,
+         reply = std::move(done)](absl::StatusOr<Vote> reserved) mutable {
+          Vote vote =
+              reserved.ok() ? *std::move(reserved) : VoteNo(reserved.status());
+          NoteVote(branch->context, vote);
+          if (stores_refusal && IsRefusalOfWork(vote)) {
+            StoreRefusal(epoch, branch, std::move(vote), std::move(reply));
+          } else {
+            std::move(reply)(std::move(vote));
           }
-          std::move(reply)(vote.ok() ? *std::move(vote)
-                                     : VoteNo(vote.status()));
         });
   }
 
@@ -251,15 +264,8 @@ class SqliteResourceImpl final : public SqliteResource, Markers {
       ResourceDone<absl::StatusOr<std::optional<std::string>>> done) override {
     Add<std::optional<std::string>>(
         epoch_,
-        [request = SqlValue::Blob(std::move(key))](
-            SqlSession& sql) -> absl::StatusOr<std::optional<std::string>> {
-          if (!sql.Run("SELECT 1 FROM trivet_branch WHERE key = $1", {request})
-                   .empty())
-            return KeyInProgress();
-          const auto rows = sql.Run(
-              "SELECT result FROM trivet_request WHERE key = $1", {request});
-          if (rows.empty()) return std::nullopt;
-          return rows[0][0].text;
+        [request = SqlValue::Blob(std::move(key))](SqlSession& sql) {
+          return SqliteKeys(&sql).FindResult(request);
         },
         std::move(done));
   }
@@ -332,6 +338,12 @@ class SqliteResourceImpl final : public SqliteResource, Markers {
   }
 
  private:
+  // The arguments of Prepare or PrepareOnce.
+  struct Request {
+    TxnContext context;
+    SqlValue work;
+  };
+
   Markers* markers() override { return this; }
 
   // `waivers` is null if the participant keeps no markers (the rows that record
@@ -459,6 +471,8 @@ class SqliteResourceImpl final : public SqliteResource, Markers {
     return result;
   }
 
+  // Only the user's function can cause an error that VoteNo takes for a
+  // refusal.
   absl::StatusOr<Vote> Reserve(SqlSession& sql, const SqlValue& work,
                                absl::Duration queued) {
     const TxnId& id = sql.context().id;
@@ -466,17 +480,15 @@ class SqliteResourceImpl final : public SqliteResource, Markers {
                              ? SqlValue()
                              : SqlValue::Blob(sql.context().key);
     const SqlValue txn = SqlValue::Blob(id.ToString());
-    auto rows = sql.Run(
+    const auto rows = sql.Run(
         "SELECT txn, result FROM trivet_branch WHERE txn = $1 OR key = $2",
         {txn, key});
     if (!rows.empty()) {
       return rows[0][0].text == txn.text ? Vote::Yes(rows[0][1].text)
                                          : Vote::KeyInProgress();
     }
-    rows = sql.Run("SELECT work, result FROM trivet_request WHERE key = $1",
-                   {key});
-    if (!rows.empty())
-      return VoteRepeated(rows[0][0].text == work.text, rows[0][1].text);
+    if (std::optional<Vote> repeat = SqliteKeys(&sql).VoteOnRepeat(key, work))
+      return *std::move(repeat);
     std::optional<SqlMarkers> markers = MarkersIn(sql);
     if (markers && MayHaveCommitted(id.number, markers->Of(id.coordinator)))
       return VoteTooLate();
@@ -492,12 +504,44 @@ class SqliteResourceImpl final : public SqliteResource, Markers {
         });
     if (!key.is_null()) slow_.OnTried(key.text, began);
     if (!result.ok()) return result.status();
-    sql.Run("INSERT INTO trivet_branch VALUES ($1, $2, $3, $4)",
+    if (!sql.status().ok()) return sql.status();
+    // These statements have their own session, because an error in `sql` counts
+    // as an error of the user's function.
+    SqliteSession own(statements_.get());
+    own.Run("INSERT INTO trivet_branch VALUES ($1, $2, $3, $4)",
             {txn, key, work, SqlValue::Blob(*result)});
-    sql.Run(
+    own.Run(
         "REPLACE INTO trivet_branch_time VALUES ($1, strftime('%s', 'now'))",
         {txn});
+    if (!own.status().ok())
+      return absl::UnavailableError(own.status().message());
     return Vote::Yes(*std::move(result));
+  }
+
+  void NoteVote(const TxnContext& branch, const Vote& vote) {
+    if (!worker_->IsForked()) aborted_.Remove(branch.id);
+    if (branch.trace.empty() || vote.kind != Vote::kYes) return;
+    const MutexLock lock(&mu_);
+    traces_[branch.id] = branch.trace;
+  }
+
+  // The refusal is stored by a call of its own, because the user's SQL can roll
+  // back the whole batch, as with RAISE(ROLLBACK). That call looks the key up
+  // again, because another branch may have used the key in between.
+  void StoreRefusal(Epoch epoch, const std::shared_ptr<const Request>& branch,
+                    Vote refusal, ResourceDone<Vote> done) {
+    Add<Vote>(
+        epoch,
+        [this, branch, refused = std::move(refusal)](SqlSession& sql) {
+          std::optional<SqlMarkers> markers = MarkersIn(sql);
+          return SqliteKeys(&sql, markers ? &*markers : nullptr)
+              .AddRefusal(SqlValue::Blob(branch->context.key), branch->work,
+                          refused);
+        },
+        [reply = std::move(done)](absl::StatusOr<Vote> vote) mutable {
+          std::move(reply)(vote.ok() ? *std::move(vote)
+                                     : VoteRetry(vote.status()));
+        });
   }
 
   std::string TraceOf(const TxnId& id) const {
@@ -532,15 +576,8 @@ class SqliteResourceImpl final : public SqliteResource, Markers {
     if (!finished.ok() || decision == Decision::kAbort) return finished;
     if (markers) markers->Of(id.coordinator)->AddMarker(id.number);
     if (branch[0].is_null()) return absl::OkStatus();
-    // A key's time is at least the time that ExpiryClock has stored. Otherwise
-    // a key that is written while the clock is behind would expire early.
-    const absl::Time least =
-        markers ? markers->ReadClock().value_or(absl::UnixEpoch())
-                : absl::UnixEpoch();
-    sql.Run(
-        "INSERT INTO trivet_request VALUES ($1, $2, $3, max(0 + strftime('%s', "
-        "'now'), $4))",
-        {branch[0], branch[1], branch[2], absl::ToUnixSeconds(least)});
+    SqliteKeys(&sql, markers ? &*markers : nullptr)
+        .AddCommit(branch[0], branch[1], branch[2]);
     return absl::OkStatus();
   }
 
@@ -558,13 +595,7 @@ class SqliteResourceImpl final : public SqliteResource, Markers {
           const absl::Time cutoff = expiry_.Cutoff(
               absl::FromUnixSeconds(OwnNumber(now[0][0])),
               ExpiryClock::Steady::now(), markers ? &*markers : nullptr);
-          sql.Run(
-              "DELETE FROM trivet_request WHERE key IN (SELECT key FROM "
-              "trivet_request WHERE committed < $1 LIMIT $2)",
-              {absl::ToUnixSeconds(cutoff), kKeysPerSweep});
-          const auto deleted = sql.Run("SELECT changes()");
-          const bool has_keys =
-              !deleted.empty() && OwnNumber(deleted[0][0]) == kKeysPerSweep;
+          const bool has_keys = SqliteKeys(&sql).DeleteExpired(cutoff);
           const bool has_markers = markers && markers->DeleteExpired(cutoff);
           if (sql.status().ok() && (has_keys || has_markers)) Sweep(epoch);
           return true;
