@@ -20,6 +20,7 @@
 #include "trivet/host/transport.h"
 #include "trivet/txn/audit.h"
 #include "trivet/txn/participant.h"
+#include "trivet/txn/repair.h"
 #include "trivet/txn/resource_wrapper.h"
 
 namespace trivet {
@@ -27,6 +28,7 @@ namespace driver_markers_test {
 namespace {
 
 using ::testing::ElementsAre;
+using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
 // Records whether each Fence has asked for markers. Every audit passes.
@@ -118,6 +120,13 @@ TEST_F(WrappedMarkersTest, AFenceThatAWrapperFailsLeavesNoMarkersForAnother) {
   EXPECT_EQ(Open().code(), absl::StatusCode::kUnavailable);
   ASSERT_EQ(resource.Fence("east", /*epoch=*/7), absl::OkStatus());
   EXPECT_THAT(resource.fences, ElementsAre(false));
+}
+
+TEST_F(WrappedMarkersTest, RestoreCommitRefusesAResourceWithMarkers) {
+  const absl::Status status =
+      RestoreCommit({"east", &log, &wrapper}, {"bank#1", {1, 1}}, "w");
+  EXPECT_EQ(status.code(), absl::StatusCode::kFailedPrecondition);
+  EXPECT_THAT(status.ToString(), HasSubstr("it has markers"));
 }
 
 }  // namespace

@@ -37,9 +37,12 @@ absl::Status HostData::Open() {
                        identity.status());
   }
   fenced_ = log_.FenceResource(&self_);
-  // If the resource has no identity, a rejected fence is the only sign of a
-  // lost log. ReviewOtherLoss reports that loss.
-  if (absl::IsAborted(fenced_) && !identity.ok()) return absl::OkStatus();
+  // These two errors indicate a loss. If the resource has no identity, a
+  // rejected fence is the only sign of a lost log. Only RestoreCommit gets here
+  // with a resource that has markers.
+  if ((absl::IsDataLoss(fenced_) && self_.has_markers) ||
+      (absl::IsAborted(fenced_) && !identity.ok()))
+    return absl::OkStatus();
   if (!fenced_.ok()) return fenced_;
   if (self_.has_fence) identity_.epoch = log_.epoch();
   const auto ids = Await<absl::StatusOr<std::vector<TxnId>>>(
@@ -108,6 +111,11 @@ absl::Status HostData::RestoreCommit(const TxnId& id, const std::string& work) {
                      Brief(role_.name), ": ", why));
   };
   if (!is_listed_) return refuse("it has a loss; call AcceptLoss first");
+  if (self_.has_markers) {
+    return refuse(
+        "it has markers, so it finishes a commit without a record. If the "
+        "coordinator is gone, use ResolveTransaction");
+  }
   if (logged.answer() == Decision::kAbort ||
       logged.verdict() == Decision::kAbort)
     return refuse("its log has an abort");
