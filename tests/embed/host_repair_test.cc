@@ -102,6 +102,12 @@ class HostRepairTest : public ::testing::Test {
     ASSERT_EQ(nodes_.Open("a"), absl::OkStatus());
   }
 
+  void RestartAll() {
+    nodes_.Settle();
+    for (const char* node : {"a", "b", "c"}) nodes_.Close(node);
+    nodes_.OpenAll();
+  }
+
   void Replace(const std::string& node, TestStore::Data data) {
     nodes_.Close(node);
     nodes_.store(node).Restore(std::move(data));
@@ -182,6 +188,35 @@ TEST_F(HostRepairTest, ARestoredDiskIsReportedAndHasAWayBack) {
   RecordProperty("repaired", repaired_);
   EXPECT_EQ(nodes_.Read("a", "x"), "-12");
   EXPECT_EQ(nodes_.Read("b", "y"), "9");
+}
+
+// Node "b" loses a deposit, and the debit of a transfer that has spent it.
+TEST_F(HostRepairTest, TheReplayCompletesATransferWhoseDebitIsRefusedAtFirst) {
+  const Branch deposit = {"b", "payer 5"};
+  const Branch debit = {"b", "payer -5"};
+  const Branch credit = {"a", "payee 5"};
+  EXPECT_EQ(nodes_.Run("c", "deposit", {deposit}), "5;");
+  EXPECT_EQ(nodes_.Run("c", "transfer", {debit, credit}), "0;5;");
+  nodes_.Settle();
+  Replace("b", {});
+  ASSERT_NO_FATAL_FAILURE(PayAndRepair());
+
+  nodes_.options.work = AddWithoutDebts;
+  nodes_.options.storage.replay_after_repair = true;
+  RestartAll();
+  EXPECT_THAT(nodes_.Run("c", "transfer", {debit, credit}),
+              ::testing::StartsWith("ALREADY_EXISTS"));
+  EXPECT_EQ(nodes_.Run("c", "transfer", {credit}), "5;");
+  EXPECT_THAT(nodes_.Run("c", "transfer", {debit}),
+              ::testing::StartsWith("FAILED_PRECONDITION"));
+  EXPECT_EQ(nodes_.Run("c", "deposit", {deposit}), "5;");
+  EXPECT_EQ(nodes_.Run("c", "transfer", {debit}), "0;");
+
+  nodes_.options.storage.replay_after_repair = false;
+  RestartAll();
+  EXPECT_EQ(nodes_.Run("c", "transfer", {debit, credit}), "0;5;");
+  EXPECT_EQ(nodes_.Read("b", "payer"), "0");
+  EXPECT_EQ(nodes_.Read("a", "payee"), "5");
 }
 
 TEST_F(HostRepairTest, E8_ABackupFromBeforeTheFirstStartHasAWayBack) {

@@ -76,11 +76,11 @@ TEST(HostTest, AnOwnBranchNeedsNoNetworkAndSeesItsContext) {
     return rows.context().key + rows.context().trace + work;
   };
   nodes.OpenAll();
-  Awaiter<absl::StatusOr<Outcome>> outcome;
-  nodes["a"].RunOnceWithAsync({std::nullopt, "k", false, "t"}, {{"a", "w"}},
-                              kPatience, outcome.Done());
-  EXPECT_THAT(nodes.Await(outcome).value().results,
-              ::testing::ElementsAre("ktw"));
+  CommitOptions options;
+  options.trace = "t";
+  Awaiter<CommitResult> results;
+  nodes["a"].CommitAsync("k", {{"a", "w"}}, kPatience, results.Done(), options);
+  EXPECT_EQ(nodes.Finish(results), "ktw;");
   EXPECT_EQ(observer.trace, "t");
 }
 
@@ -93,12 +93,11 @@ TEST(HostTest, ARequestWithOptionsCanGetARefusalAsAnError) {
   };
   nodes.OpenAll();
   const auto run = [&](const std::string& work) {
-    RunOptions options;
-    options.key = work;
+    CommitOptions options;
     options.trace = "traced";
     Awaiter<Host::Results> results;
-    nodes["a"].RunOnceWithOrErrorAsync(options, {{"b", work}}, kPatience / 2,
-                                       results.Done());
+    nodes["a"].CommitAsync(work, {{"b", work}}, kPatience / 2, results.Done(),
+                           options);
     return nodes.Finish(results);
   };
   EXPECT_EQ(run("accept"), "traced;");
@@ -117,10 +116,10 @@ TEST(HostTest, AnInvalidRequestDoesNotWaitForANodeThatIsDown) {
       StartsWith("DEADLINE_EXCEEDED"));
   for (const InvalidRequest& request : InvalidRequests(
            "a.coordinator", nodes.options.coordinator, "k", "a", "b")) {
-    Awaiter<absl::StatusOr<Outcome>> outcome;
-    nodes["a"].RunOnceWithAsync(request.options, request.branches,
-                                kPatience / 2, outcome.Done());
-    const absl::Status status = nodes.Await(outcome).status();
+    Awaiter<CommitResult> results;
+    nodes["a"].CommitAsync(request.key, request.branches, kPatience / 2,
+                           results.Done(), request.options);
+    const absl::Status status = nodes.Await(results).status();
     ASSERT_TRUE(request.IsRejectedBy(status))
         << request.error << ": " << status;
   }
@@ -288,7 +287,7 @@ class Payers {
  private:
   void Pay(int number) {
     const std::string row = std::to_string(number % rows_);
-    nodes_[{"abc"[++calls_ % 3]}].RunOnceAsync(
+    nodes_[{"abc"[++calls_ % 3]}].CommitAsync(
         std::to_string(number), {{"a", row + " -1"}, {"b", row + " 1"}},
         kPatience, [this, number](const Host::Results& results) {
           if (!results.ok()) return due_.push_back(number);
@@ -367,7 +366,7 @@ TEST(HostTest, OtherThreadsMayCallAndAreAnsweredOnTheLoop) {
   for (int t = 0; t < 4; ++t) {
     threads[t] = std::thread([&, t] {
       for (int i = 0; i < 5; ++i) {
-        host.RunOnceAsync(absl::StrCat(t, i), Payment(), kPatience, count);
+        host.CommitAsync(absl::StrCat(t, i), Payment(), kPatience, count);
         host.TransactAsync(Locally("x 2"), kPatience, count);
         EXPECT_TRUE(host.Status().health.ok());
       }
@@ -402,12 +401,12 @@ TEST(HostTest, TheDestructorAnswersAllCallsAlsoTheirOwn) {
   const auto count = [&](const auto& result) {
     cancelled += absl::IsCancelled(result.status());
   };
-  host.RunOnceAsync("k", {{"a", "x 1"}, {"dead", ""}}, kPatience,
-                    [&](const Host::Results& results) {
-                      count(results);
-                      host.RunOnceAsync("k", Payment(), kPatience, count);
-                      host.TransactAsync(Locally("z 1"), kPatience, count);
-                    });
+  host.CommitAsync("k", {{"a", "x 1"}, {"dead", ""}}, kPatience,
+                   [&](const Host::Results& results) {
+                     count(results);
+                     host.CommitAsync("k", Payment(), kPatience, count);
+                     host.TransactAsync(Locally("z 1"), kPatience, count);
+                   });
   nodes.RunUntil([&] {
     return nodes.store("a")
                .Scan(KeyOf(Table::kBranch), KeyOf(Table::kClock), 1)
@@ -433,9 +432,8 @@ TEST(HostTest, SendMayDestroyTheHost) {
 TEST(HostTest, AnExceptionLeavesPollAndLosesNoWork) {
   Hosts nodes;
   ASSERT_TRUE(nodes.Open("a").ok());
-  nodes["a"].RunOnceAsync("1", {{"a", "x 1"}}, kPatience, [](const auto&) {
-    throw std::runtime_error("mine");
-  });
+  nodes["a"].CommitAsync("1", {{"a", "x 1"}}, kPatience,
+                         [](const auto&) { throw std::runtime_error("mine"); });
   const auto other = nodes.Start("a", "2", {{"a", "y 1"}});
   EXPECT_THROW(nodes.RunUntil([] { return false; }), std::runtime_error);
   EXPECT_EQ(nodes.Finish(other), "1;");

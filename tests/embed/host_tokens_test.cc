@@ -322,19 +322,13 @@ TEST_F(HostTokensTest, ASemaphoreHasTokensAndACronJobIsRefused) {
   (*this)["a"].locks()->LockSharedAsync("gpu#shared", kPatience, permit.Done(),
                                         2);
   EXPECT_GT(Await(permit).value().fencing_token().value, last_);
-  const auto expect_no_job = [this](absl::Duration timeout) {
-    Awaiter<absl::StatusOr<std::optional<Lease>>> turn;
-    (*this)["a"].locks()->LockOncePerAsync("daily", absl::Hours(24), timeout,
-                                           turn.Done());
-    EXPECT_THAT(Await(turn).status().ToString(),
-                ::testing::ContainsRegex("UNIMPLEMENTED.*request key"));
-  };
-  expect_no_job(absl::Hours(1));
-  // A job first asks for its lock, which looks like any other lock. Without a
-  // majority, the job therefore learns the cause only at its timeout.
-  Close("b");
-  Close("c");
-  expect_no_job(absl::Milliseconds(50));
+  // A job first asks for its lock, like any other caller, and so needs a
+  // majority before it reaches the records that the backend rejects.
+  Awaiter<absl::StatusOr<std::optional<Lease>>> turn;
+  (*this)["a"].locks()->LockOncePerAsync("daily", absl::Hours(24),
+                                         absl::Hours(1), turn.Done());
+  EXPECT_THAT(Await(turn).status().ToString(),
+              ::testing::ContainsRegex("UNIMPLEMENTED.*request key"));
 }
 
 TEST_F(HostTokensTest, TheGoldenCounterIsReadAndALaterFormatIsRefused) {

@@ -28,18 +28,22 @@ using ::testing::StartsWith;
 
 class OneWriteTest : public ::testing::Test {
  protected:
-  Awaiter<absl::StatusOr<Outcome>> Start(const std::string& key,
-                                         const std::string& work) {
-    RunOptions run;
-    run.key = key;
-    run.trace = "trace";
-    Awaiter<absl::StatusOr<Outcome>> outcome;
-    nodes_["a"].RunOnceWithAsync(run, {{"a", work}}, kPatience, outcome.Done());
-    return outcome;
+  Awaiter<CommitResult> Start(const std::string& key, const std::string& work) {
+    CommitOptions options;
+    options.trace = "trace";
+    Awaiter<CommitResult> results;
+    nodes_["a"].CommitAsync(key, {{"a", work}}, kPatience, results.Done(),
+                            options);
+    return results;
   }
-  Outcome Commit(const std::string& key, const std::string& work) {
+  absl::Status ErrorOf(const std::string& key, const std::string& work) {
     auto pending = Start(key, work);
-    return nodes_.Await(pending).value();
+    return nodes_.Await(pending).status();
+  }
+  // Returns the result of the only branch.
+  std::string Commit(const std::string& key, const std::string& work) {
+    auto pending = Start(key, work);
+    return nodes_.Await(pending).value().at(0);
   }
 
   // Leaves row "x" and key "held" prepared on "a", until "b" opens.
@@ -77,16 +81,17 @@ TEST_F(OneWriteTest, EachCommitTakesOneSyncAndIsCounted) {
 TEST_F(OneWriteTest, KeysRefusalsAndLimitsKeepTheirRules) {
   nodes_.options.participant.max_work_bytes = 8;
   nodes_.OpenAll();
-  EXPECT_FALSE(Commit("k", "x 1").key_has_committed);
-  EXPECT_TRUE(Commit("k", "x 1").key_has_committed);
+  EXPECT_EQ(Commit("k", "x 1"), "1");
   for (const char* node : {"a", "b"}) {
     EXPECT_EQ(nodes_.Run(node, "k", {{"a", "x 1"}}), "1;");
     EXPECT_THAT(nodes_.Run(node, "k", {{"a", "x 2"}}),
                 StartsWith("ALREADY_EXISTS"));
   }
-  EXPECT_EQ(Commit("no", "refuse").RefusalStatus(),
+  EXPECT_EQ(RefusalOf(ErrorOf("no", "refuse")),
             absl::FailedPreconditionError("refused"));
-  EXPECT_THAT(Commit("big", "x 10000").reason, HasSubstr("max_work_bytes"));
+  const absl::Status too_large = ErrorOf("big", "x 10000");
+  EXPECT_EQ(too_large.code(), absl::StatusCode::kInvalidArgument);
+  EXPECT_THAT(too_large.ToString(), HasSubstr("max_work_bytes"));
   EXPECT_EQ(nodes_.Read("a", "x"), "1");
 }
 
@@ -97,12 +102,15 @@ TEST_F(OneWriteTest, TheWorkHasOneStateAndSeesItsContext) {
            context.id.ToString();
   };
   nodes_.OpenAll();
-  const Outcome first = Commit("k", "");
-  EXPECT_EQ(first.results.at(0), "1ktrace" + first.id.ToString());
+  const std::string first = Commit("k", "");
+  EXPECT_THAT(first, StartsWith("1ktracea.coordinator#"));
   EXPECT_THAT(nodes_.Run("b", "l", {{"a", ""}}), StartsWith("2l"));
   nodes_.Close("a");
   ASSERT_EQ(nodes_.Open("a"), absl::OkStatus());
-  EXPECT_NE(Commit("m", "").id, first.id);
+  const auto id_in = [](const std::string& result) {
+    return TxnId::Parse(result.substr(result.find("a.coordinator"))).value();
+  };
+  EXPECT_NE(id_in(Commit("m", "")), id_in(first));
 }
 
 TEST_F(OneWriteTest, APreparedRowOrKeyMakesItWait) {
@@ -150,9 +158,7 @@ TEST_F(OneWriteTest, AFailedWriteDelaysTheCommitAndAStop) {
   nodes_.store("a").Set(TestStore::kNone);
   EXPECT_EQ(nodes_.Await(stopped), absl::OkStatus());
   ASSERT_TRUE(pending.IsReady());
-  const Outcome outcome = pending.Wait().value();
-  EXPECT_EQ(outcome.decision, Decision::kCommit);
-  EXPECT_FALSE(outcome.key_has_committed);
+  EXPECT_EQ(nodes_.Finish(pending), "1;");
 }
 
 TEST_F(OneWriteTest, ARepeatAfterAFailedWriteAndACrashTakesEffectOnce) {
@@ -168,7 +174,7 @@ TEST_F(OneWriteTest, ARepeatAfterAFailedWriteAndACrashTakesEffectOnce) {
     EXPECT_TRUE(absl::IsCancelled(first.Wait().status()));
     nodes_.store("a").Set(TestStore::kNone);
     ASSERT_EQ(nodes_.Open("a"), absl::OkStatus());
-    EXPECT_EQ(Commit(key, "x 1").results.at(0), key);
+    EXPECT_EQ(Commit(key, "x 1"), key);
     EXPECT_EQ(nodes_.Read("a", "x"), key);
   }
 }

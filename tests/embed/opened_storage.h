@@ -16,6 +16,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/audit/markers.h"
 #include "tests/embed/test_store.h"
 #include "tests/support/real_time.h"
 #include "tests/support/resource_calls.h"
@@ -39,11 +40,17 @@ class OpenedStorage : public ::testing::Test {
   void Open() {
     Close();
     store_.Set(TestStore::kNone);
-    auto opened = Storage::Open(&store_, {absl::Hours(1), warnings_.log()});
+    auto opened = Storage::Open(
+        &store_, {absl::Hours(1), warnings_.log(), replay_after_repair_});
     ASSERT_EQ(opened.status(), absl::OkStatus());
     storage_ = *std::move(opened);
     resource_ = storage_->NewResource("p", AddToRows);
-    ASSERT_EQ(resource_->FenceWithMarkers("p", ++epoch_, {}), absl::OkStatus());
+    ASSERT_EQ(Fence(++epoch_), absl::OkStatus());
+  }
+
+  absl::Status Fence(Epoch epoch) {
+    return internal::ResourceAccess::FenceWithMarkers(resource_.get(), "p",
+                                                      epoch, {});
   }
 
   void CutPowerAndOpen() {
@@ -80,13 +87,15 @@ class OpenedStorage : public ::testing::Test {
     request.horizon = request.advance_to = {1, next};
     request.statement = {{1, 0}, {1, next}, {}, {}, commits};
     Awaiter<absl::StatusOr<AuditResult>> result;
-    resource_->Audit("bank#1", request, result.Done());
+    internal::ResourceAccess::MarkersOf(resource_.get())
+        ->Audit("bank#1", request, result.Done());
     return result.Wait().value().finding;
   }
 
   Warnings warnings_;
   TestStore store_;
   Epoch epoch_ = 0;
+  bool replay_after_repair_ = false;
   std::unique_ptr<Storage> storage_;
   std::unique_ptr<Resource> resource_;
 };

@@ -118,11 +118,11 @@ TEST(SimulatedStoreTest, AHostMayBeDestroyedWhileItsProcessLives) {
   for (const char* const row : {"x", "y"}) {
     std::unique_ptr<Host> host = Host::Open(disk.store(), options).value();
     EXPECT_EQ(host->fd(), -1);
-    host->RunOnceAsync(row, {{"a", row}}, absl::Seconds(1),
-                       [&](const Host::Results& results) {
-                         EXPECT_EQ(results.status(), absl::OkStatus());
-                         host = nullptr;
-                       });
+    host->CommitAsync(row, {{"a", row}}, absl::Seconds(1),
+                      [&](const Host::Results& results) {
+                        EXPECT_EQ(results.status(), absl::OkStatus());
+                        host = nullptr;
+                      });
     disk.sim.RunFor(absl::Minutes(2));
     EXPECT_EQ(host, nullptr);
   }

@@ -255,7 +255,7 @@ TEST_F(StorageTest, AuditsCountAcrossEntriesAndStoreAFinding) {
   EXPECT_EQ(Audit(128, 5), "");
   EXPECT_TRUE(absl::IsDataLoss(Finish(*resource_, 299)));
   EXPECT_THAT(Audit(301, 8), HasSubstr("lacks 1 of the commits"));
-  EXPECT_TRUE(absl::IsDataLoss(resource_->FenceWithMarkers("p", 9, {})));
+  EXPECT_TRUE(absl::IsDataLoss(Fence(9)));
 }
 
 TEST_F(StorageTest, ATermWithoutMarkersIsWaived) {
