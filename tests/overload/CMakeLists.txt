@@ -22,13 +22,13 @@ endfunction()
 # `dev.sh check overload` runs the whole table with a new seed.
 if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
   foreach(rows "*lock*hot" "*semaphore" "*cas_hot" slow_cas_spread forwarded_hot any_node_hot
-               once_hot once_two_hot "*hot_line" pair_hot pair_two_hot)
+               commit_hot commit_two_hot "*hot_line" pair_hot pair_two_hot)
     string(REPLACE "*" "any_" name ${rows})
     overload_case(${name} ${rows} rtt_ms=100)
   endforeach()
   overload_case(a_long_backlog_is_not_resent
                 forwarded_spread event_us=200 scale=5 rtt_ms=1 timeout_ms=1000)
-  overload_case(aborted_branches_leave_the_queue once_hot rtt_ms=1 timeout_ms=1000)
+  overload_case(aborted_branches_leave_the_queue commit_hot rtt_ms=1 timeout_ms=1000)
   overload_case(a_slow_first_answer_hides_no_overload
                 pair_hot rtt_ms=100 timeout_ms=1000 seed=7)
 endif()

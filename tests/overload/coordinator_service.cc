@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/txn/assumptions.h"
 #include "tests/overload/service.h"
 #include "trivet/embed/storage.h"
 #include "trivet/host/transport.h"
@@ -47,19 +47,26 @@ class CoordinatorService : public Service {
     std::vector<Branch> branches = {
         {NodeName(0), "+" + NameFor(first_, call)},
         {NodeName(1), "+" + NameFor(second_, call)}};
-    const auto done = [call](const absl::StatusOr<Outcome>& outcome) {
-      call.End(outcome.ok() ? outcome->ToStatus() : outcome.status());
+    const auto done = [call](const CommitResult& result) {
+      call.End(result.status());
     };
-    RunOptions options;
-    if (method_ == TxnCall::kRun) {
+    CommitOptions options;
+    options.await_apply = true;
+    if (method_ == TxnCall::kTryCommit) {
       options.prepare_timeout = call.timeout;
-      return coordinator_->RunAsync(std::move(branches), options, done);
+      return coordinator_->TryCommitAsync(std::move(branches), done, options);
     }
-    options.key = call.key;
-    if (method_ == TxnCall::kRunOnceInLine && !call.is_bystander)
+    if (method_ == TxnCall::kCommitInLine && !call.is_bystander)
       options.line = "hot";
-    coordinator_->RunOnceAsync(options, std::move(branches), call.timeout,
-                               done);
+    coordinator_->CommitAsync(call.key, std::move(branches), call.timeout, done,
+                              options);
+  }
+
+  // TryCommit has no timeout that could end its wait for the acks, so that wait
+  // may follow a decision at the very end of prepare_timeout.
+  absl::Duration WaitMax(absl::Duration timeout) const override {
+    if (method_ != TxnCall::kTryCommit) return timeout;
+    return timeout + internal::kAckWaitMax;
   }
 
  private:

@@ -10,10 +10,11 @@
 namespace trivet {
 namespace overload {
 
-enum class TxnCall { kRun, kRunOnce, kRunOnceInLine };
+enum class TxnCall { kTryCommit, kCommit, kCommitInLine };
 
 // One Coordinator, and two Participants on the rows of an embed::Storage. Each
-// call writes the row `first` at one participant, and `second` at the other.
+// call writes the row `first` at one participant, and `second` at the other,
+// and waits until both have applied it.
 std::unique_ptr<Service> NewCoordinatorService(const Environment& env,
                                                TxnCall method, Keys first,
                                                Keys second);

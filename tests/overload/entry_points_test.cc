@@ -19,20 +19,13 @@ namespace {
 // These entry points pass their calls on to the one beside them, or use its
 // queue.
 std::map<std::string, std::string> Wrappers() {
-  const std::string coordinator = "coordinator.h:RunOnceAsync";
-  const std::string cluster = "cluster.h:RunOnceWithOrErrorAsync";
+  const std::string coordinator = "coordinator.h:CommitAsync";
+  const std::string cluster = "cluster.h:CommitAsync";
   return {
-      {"cluster.h:RunOnceAsync", cluster},
-      {"cluster.h:RunOnceWithAsync", cluster},
-      {"coordinator.h:RunOnceOrErrorAsync", coordinator},
-      {"coordinator.h:RunOrErrorAsync", "coordinator.h:RunAsync"},
+      {"elected.h:CommitAsync", coordinator},
       {"elected.h:LookUpAsync", coordinator},
-      {"elected.h:RunOnceAsync", coordinator},
-      {"elected.h:RunOnceOrErrorAsync", coordinator},
+      {"host.h:CommitAsync", cluster},
       {"host.h:LookUpAsync", cluster},
-      {"host.h:RunOnceAsync", cluster},
-      {"host.h:RunOnceWithAsync", cluster},
-      {"host.h:RunOnceWithOrErrorAsync", cluster},
       {"host.h:TransactAsync", "cluster.h:TransactAsync"},
       {"lock_client.h:LockAtMostEveryAsync", "lock_client.h:LockOncePerAsync"},
       {"storage.h:TransactAsync", "cluster.h:TransactAsync"},

@@ -74,11 +74,10 @@ class ClusterService : public Service {
     }
     std::vector<embed::Part> parts = {WriteOf(row)};
     if (keys_.size() > 1) parts.push_back(WriteOf(RowOn(1, call)));
-    RunOptions options;
-    options.key = call.key;
+    CommitOptions options;
     if (method_ == NodeCall::kWriteInLine && !call.is_bystander)
       options.line = "hot";
-    node.RunOnceWithOrErrorAsync(options, std::move(parts), call.timeout, done);
+    node.CommitAsync(call.key, std::move(parts), call.timeout, done, options);
   }
 
   // The timeout of a local transaction limits only its wait for locked rows, so
@@ -147,7 +146,7 @@ class ReplicaService : public Service {
       return rows.ListAsync("", call.timeout, done);
     if (method_ == NodeCall::kRead)
       return rows.ReadAsync(ReadOf(row), call.timeout, done);
-    rows.RunOnceAsync(call.key, WriteOf(row), call.timeout, done);
+    rows.CommitAsync(call.key, WriteOf(row), call.timeout, done);
   }
 
  private:

@@ -28,7 +28,7 @@ Row OfLocks(std::string name, LockStore store, LockCall method, Keys keys,
       {LockCall::kLock, "lock_client.h:LockAsync"},
       {LockCall::kTryLock, "lock_client.h:TryLockAsync"},
       {LockCall::kLockAll, "lease_set.h:LockAllAsync"},
-      {LockCall::kJob, "lock_client.h:LockOncePerAsync"},
+      {LockCall::kJob, "lock_client.h:LockCommitPerAsync"},
       {LockCall::kSemaphore, "lock_client.h:LockSharedAsync"}};
   return {std::move(name), entry_points.at(method), promise,
           [=](const Environment& env) {
@@ -39,8 +39,8 @@ Row OfLocks(std::string name, LockStore store, LockCall method, Keys keys,
 Row OfCoordinator(std::string name, TxnCall method, Keys first, Keys second,
                   Promise promise = Promise::kWholeRule) {
   return {std::move(name),
-          method == TxnCall::kRun ? "coordinator.h:RunAsync"
-                                  : "coordinator.h:RunOnceAsync",
+          method == TxnCall::kTryCommit ? "coordinator.h:TryCommitAsync"
+                                        : "coordinator.h:CommitAsync",
           promise, [=](const Environment& env) {
             return NewCoordinatorService(env, method, first, second);
           }};
@@ -49,7 +49,7 @@ Row OfCoordinator(std::string name, TxnCall method, Keys first, Keys second,
 Row OfCluster(std::string name, Via via, NodeCall method,
               const std::vector<Keys>& keys,
               Promise promise = Promise::kWholeRule) {
-  std::string entry_point = "cluster.h:RunOnceWithOrErrorAsync";
+  std::string entry_point = "cluster.h:CommitAsync";
   if (method == NodeCall::kRead) entry_point = "cluster.h:ReadAsync";
   if (method == NodeCall::kTransact) entry_point = "cluster.h:TransactAsync";
   return {std::move(name), entry_point, promise, [=](const Environment& env) {
@@ -58,7 +58,7 @@ Row OfCluster(std::string name, Via via, NodeCall method,
 }
 
 Row OfReplicas(std::string name, NodeCall method, Keys keys) {
-  std::string entry_point = "replicated_rows.h:RunOnceAsync";
+  std::string entry_point = "replicated_rows.h:CommitAsync";
   if (method == NodeCall::kRead) entry_point = "replicated_rows.h:ReadAsync";
   if (method == NodeCall::kList) entry_point = "replicated_rows.h:ListAsync";
   return {std::move(name), entry_point, Promise::kWholeRule,
@@ -91,20 +91,21 @@ std::vector<Row> LockRows() {
 }
 
 std::vector<Row> CoordinatorRows() {
-  constexpr TxnCall kOnce = TxnCall::kRunOnce;
-  constexpr TxnCall kInLine = TxnCall::kRunOnceInLine;
+  constexpr TxnCall kCommit = TxnCall::kCommit;
+  constexpr TxnCall kInLine = TxnCall::kCommitInLine;
   return {
-      OfCoordinator("run_spread", TxnCall::kRun, kSpread, kSpread),
-      OfCoordinator("run_hot", TxnCall::kRun, kHot, kSpread,
+      OfCoordinator("try_commit_spread", TxnCall::kTryCommit, kSpread, kSpread),
+      OfCoordinator("try_commit_hot", TxnCall::kTryCommit, kHot, kSpread,
                     Promise::kNoGoodput),
-      OfCoordinator("once_spread", kOnce, kSpread, kSpread),
-      OfCoordinator("once_hot", kOnce, kHot, kSpread, Promise::kSecondHalf),
-      OfCoordinator("once_hot_line", kInLine, kHot, kSpread),
-      OfCoordinator("once_two_hot", kOnce, kHot, kHot, Promise::kSecondHalf),
-      OfCoordinator("once_two_hot_line", kInLine, kHot, kHot),
-      OfCoordinator("once_beside_hot", kOnce, kHot, kSpread,
+      OfCoordinator("commit_spread", kCommit, kSpread, kSpread),
+      OfCoordinator("commit_hot", kCommit, kHot, kSpread, Promise::kSecondHalf),
+      OfCoordinator("commit_hot_line", kInLine, kHot, kSpread),
+      OfCoordinator("commit_two_hot", kCommit, kHot, kHot,
+                    Promise::kSecondHalf),
+      OfCoordinator("commit_two_hot_line", kInLine, kHot, kHot),
+      OfCoordinator("commit_beside_hot", kCommit, kHot, kSpread,
                     Promise::kBystanders),
-      OfCoordinator("once_beside_hot_line", kInLine, kHot, kSpread,
+      OfCoordinator("commit_beside_hot_line", kInLine, kHot, kSpread,
                     Promise::kBystanders),
   };
 }
@@ -150,14 +151,14 @@ std::vector<Row> ReplicaRows() {
 // each has a twin whose nodes can serve only 500 requests a second.
 void AddBusyRows(std::vector<Row>* rows) {
   for (const char* const name :
-       {"lock_spread", "try_lock_spread", "job_spread", "run_spread",
-        "once_spread", "local_spread", "transact_spread", "forwarded_spread",
+       {"lock_spread", "try_lock_spread", "job_spread", "try_commit_spread",
+        "commit_spread", "local_spread", "transact_spread", "forwarded_spread",
         "pair_spread", "read_spread", "replica_write_spread",
         "replica_read_spread"}) {
     Row busy =
         *std::find_if(rows->begin(), rows->end(),
                       [name](const Row& row) { return row.name == name; });
-    if (busy.name == "run_spread") busy.promise = Promise::kNoGoodput;
+    if (busy.name == "try_commit_spread") busy.promise = Promise::kNoGoodput;
     if (busy.name == "pair_spread") busy.promise = Promise::kAfterFirstWave;
     busy.name += "_busy";
     busy.work = absl::Milliseconds(2);
