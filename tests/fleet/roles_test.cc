@@ -2,7 +2,8 @@
 //
 // A service whose coordinator and two participants each have one candidate of
 // the previous release and one of today's code. Under load, each role fails
-// over in both directions.
+// over in both directions. A role that counts a malformed envelope exits, which
+// fails the test.
 
 #include <algorithm>
 #include <array>
@@ -61,6 +62,16 @@ Ledger PostgresLedger(const std::string& server, const std::string& name) {
       [run] { return run("SELECT count(*) FROM pg_prepared_xacts") != "0"; }};
 }
 
+bool IsAnswer(const Entry& entry) {
+  return entry.verb == "committed" || entry.verb == "refused";
+}
+
+// What one front end has reported since its last stall.
+struct Streak {
+  int answers = 0;
+  int recalled_refusals = 0;
+};
+
 class Service {
  public:
   // The previous release creates the logs and tables, and serves first.
@@ -102,7 +113,7 @@ class Service {
     std::set<std::string> violations;
     std::map<std::string, std::string> results;
     for (const Entry& answer : journal) {
-      if (answer.verb == "serves") continue;
+      if (!IsAnswer(answer)) continue;
       const std::string& key = answer.subject;
       const size_t expected = answer.verb == "committed" ? 1 : 0;
       if (east.count(key) != west.count(key)) {
@@ -133,18 +144,30 @@ class Service {
           });
       return last != journal.rend() && last->release == release;
     });
+    serving_[role] = release;
   }
 
-  // Waits until each front end has got another ten answers.
+  // Waits until each front end has got another ten answers without a stall. If
+  // west stores its refusals, one answer must also be a repeated refusal,
+  // whichever releases the coordinator and the front end have.
   void AwaitAnswers() {
     const size_t start =
         fleet_.Await([](const Journal&) { return true; }).size();
+    const bool stores_refusals = serving_.at("west") == kCurrent;
+    const auto is_enough = [&](const Streak& streak) {
+      return streak.answers >= 10 &&
+             (!stores_refusals || streak.recalled_refusals > 0);
+    };
     fleet_.Await([&](const Journal& journal) {
-      std::array<int, 2> answers = {};
+      std::array<Streak, 2> streaks = {};
       for (size_t i = start; i < journal.size(); ++i) {
-        if (journal[i].verb != "serves") ++answers[journal[i].release];
+        const Entry& entry = journal[i];
+        Streak& streak = streaks[entry.release];
+        if (IsAnswer(entry)) ++streak.answers;
+        if (entry.verb == "recalled") ++streak.recalled_refusals;
+        if (entry.verb == "stalled") streak = {};
       }
-      return answers[kPrevious] >= 10 && answers[kCurrent] >= 10;
+      return std::all_of(streaks.begin(), streaks.end(), is_enough);
     });
   }
 
@@ -156,6 +179,7 @@ class Service {
 
   const std::string store_;
   const std::map<std::string, Ledger> ledgers_;
+  std::map<std::string, Release> serving_;
   Fleet fleet_;
 };
 

@@ -53,7 +53,11 @@ T OrExit(absl::StatusOr<T> result) {
 inline absl::StatusOr<std::vector<std::string>> CommitRequest(
     CoordinatorClient& client, const std::string& key,
     const std::vector<Branch>& branches) {
+#if TRIVET_VERSION_MAJOR == 0 && TRIVET_VERSION_MINOR <= 13
   return client.RunOnceOrError(key, branches, kWholeTest);
+#else
+  return client.Commit(key, branches, kWholeTest);
+#endif
 }
 
 }  // namespace trivet::fleet

@@ -14,13 +14,13 @@
 #include <iostream>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "tests/fleet/members/member.h"
 #include "tests/support/real_time_passing.h"
@@ -41,21 +41,35 @@ std::string AddressesOf(const std::string& role) {
   return AddressOf(role, "1") + "," + AddressOf(role, "2");
 }
 
+// Reports the answer, and returns whether the request has committed.
+bool Send(CoordinatorClient& bank, const std::string& key,
+          const std::string& work_of_west) {
+  // A commit whose acknowledgement is missed is reported after 2.5 s.
+  constexpr absl::Duration kStall = absl::Seconds(2);
+  const absl::Time begin = absl::Now();
+  const auto results =
+      CommitRequest(bank, key, {{"east", key}, {"west", work_of_west}});
+  if (absl::Now() - begin > kStall) Report("stalled ", key);
+  if (!absl::IsFailedPrecondition(results.status())) {
+    Report("committed ", key, " ", absl::StrJoin(OrExit(results), ","));
+    return true;
+  }
+  Report("refused ", key);
+  if (absl::StrContains(results.status().message(), "repeats an earlier"))
+    Report("recalled ", key);
+  return false;
+}
+
 // The front ends of both releases send the same requests, so each request is
-// also repeated through the other release. West refuses every fifth one.
+// also repeated through the other release. West refuses every fifth one, and
+// the front end then repeats it.
 [[noreturn]] void SendRequests() {
   const auto bank =
       OrExit(OpenCoordinatorClient({"bank", AddressesOf("bank"), kCaller}));
   for (int number = 0;; ++number) {
     const std::string key = absl::StrCat(number);
-    const auto results = CommitRequest(
-        *bank, key,
-        {{"east", key}, {"west", number % 5 == 4 ? kForbidden : key}});
-    if (absl::IsFailedPrecondition(results.status())) {
-      Report("refused ", key);
-    } else {
-      Report("committed ", key, " ", absl::StrJoin(OrExit(results), ","));
-    }
+    const std::string work = number % 5 == 4 ? kForbidden : key;
+    if (!Send(*bank, key, work)) Send(*bank, key, work);
   }
 }
 
@@ -92,6 +106,8 @@ std::unique_ptr<Resource> OpenDatabase(const std::string& database) {
   for (bool has_served = false;; LetTimePass(absl::Milliseconds(20))) {
     const absl::Status health = role.Health();
     if (absl::IsDataLoss(health)) OrExit(health);
+    if (role.Counters().malformed != 0)
+      OrExit(absl::InternalError(name + " has got a malformed envelope"));
     if (health.ok() && !has_served) Report("serves ", name);
     has_served = health.ok();
   }
