@@ -165,14 +165,8 @@ TEST_F(ClientTest, ARefusalKeepsItsCodeAndItsText) {
   StartAll();
   const auto client = NewClient();
   const auto refusal_of = [&](const std::string& text) {
-    const auto refuse = [&] {
-      const std::string key = std::to_string(text.size());
-      return RefusalOf(
-          client->Commit(key, {{"east", text}}, kPatience).status());
-    };
-    absl::Status first = refuse();
-    EXPECT_EQ(refuse(), first) << "for the repeat";
-    return first;
+    const std::string key = std::to_string(text.size());
+    return RefusalOf(client->Commit(key, {{"east", text}}, kPatience).status());
   };
   const std::string longest(Vote::kRefusalBytesMax, 'x');
   for (const std::string& text : {std::string("sold out"), longest})
@@ -180,6 +174,14 @@ TEST_F(ClientTest, ARefusalKeepsItsCodeAndItsText) {
   const std::string cut(refusal_of(longest + "x").message());
   EXPECT_LE(cut.size(), longest.size());
   EXPECT_NE(cut.back(), 'x') << "the cut has a mark";
+
+  // The note that a refusal is a repeat takes up to 100 bytes of the limit.
+  const std::string fits = longest.substr(100);
+  for (const char* const call : {"first", "repeat"})
+    EXPECT_EQ(refusal_of(fits), absl::OutOfRangeError(fits)) << call;
+  const absl::Status repeat = refusal_of(longest);
+  EXPECT_TRUE(absl::IsOutOfRange(repeat));
+  EXPECT_THAT(std::string(repeat.message()), HasSubstr("(cut from"));
 }
 
 TEST_F(ClientTest, ARefusalBesideAFailingCommitArrivesWithBothCauses) {
