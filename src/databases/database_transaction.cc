@@ -147,6 +147,18 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
 
   const internal::Outcome& outcome() const { return outcome_; }
 
+  // Like Outcome::ToStatus. After a resource's refusal, RefusalOf returns the
+  // resource's own code and message, without the name of the database.
+  absl::Status StatusOfOutcome() const {
+    absl::Status status = outcome_.ToStatus();
+    if (refusal_.ok()) return status;
+    internal::Outcome as_voted = outcome_;
+    as_voted.reason = std::string(refusal_.message());
+    as_voted.refusal_code = refusal_.code();
+    return internal::WithMessage(as_voted.ToStatus(),
+                                 std::string(status.message()));
+  }
+
   // The error for a branch that should have committed, but that its database
   // has lost. OK if there is no such branch.
   const absl::Status& loss() const { return loss_; }
@@ -380,6 +392,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
     if (outcome_.decision != Decision::kAbort) return;
     outcome_.retry_cause = internal::RetryCauseOf(status);
     outcome_.is_refusal = !internal::MaySucceedLater(status);
+    refusal_ = internal::RefusalOfResource(status);
     if (internal::IsOverload(status)) outcome_.obstacle = Vote::kOverload;
   }
 
@@ -389,6 +402,7 @@ class DatabaseTransaction::Impl : public internal::ForkGuard {
   bool is_in_work_ = false;
   absl::Status error_;
   absl::Status loss_;
+  absl::Status refusal_;  // Set if a resource has refused the transaction.
   internal::Outcome outcome_;
   internal::CommitEnding ending_;
   // Whether a member that returned no receipt may be prepared anyway.
@@ -416,13 +430,18 @@ absl::Status DatabaseTransaction::CommitOrError() {
         "the transaction has committed only in part, so do not run it again: ",
         impl_->loss().message()));
   }
-  if (outcome.ok()) return outcome->ToStatus();
+  if (outcome.ok()) return impl_->StatusOfOutcome();
   // A user-defined Database may fail with kUnknown when it begins a branch. To
   // the caller of this method, kUnknown means that the transaction may have
   // committed. Nothing has committed here, so return kInternal instead.
   if (absl::IsUnknown(outcome.status()))
     return absl::InternalError(outcome.status().message());
   return outcome.status();
+}
+
+internal::RetryCause internal::TransactionRunner::CauseOf(
+    const DatabaseTransaction& txn) {
+  return txn.impl_->outcome().retry_cause;
 }
 
 absl::Status internal::TransactionRunner::Admit(DatabaseTransaction* txn,
@@ -441,7 +460,7 @@ absl::Status internal::TransactionRunner::Finish(
   if (absl::IsAborted(status) && outcome.obstacle == Vote::kOverload)
     status.SetPayload(kOverloadPayload, {});
   if (absl::IsAborted(status) &&
-      outcome.retry_cause == internal::RetryCause::kUnavailable)
+      CauseOf(*txn) == internal::RetryCause::kUnavailable)
     status = absl::UnavailableError(outcome.reason);
   // The reason begins with the database's name; see Blame.
   const std::string blamed =

@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/cord.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/strip.h"
 #include "src/internal/mutex.h"
@@ -20,6 +21,20 @@
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
+
+absl::Status WithRefusalCode(absl::Status error, absl::StatusCode code) {
+  if (code == absl::StatusCode::kOk)
+    code = absl::StatusCode::kFailedPrecondition;
+  const std::string byte(1, static_cast<char>(code));
+  error.SetPayload(kRefusalCodePayload, absl::Cord(byte));
+  return error;
+}
+
+absl::Status RefusalOfResource(const absl::Status& error) {
+  const auto code = error.GetPayload(kRefusalCodePayload);
+  if (!code.has_value()) return absl::OkStatus();
+  return {static_cast<absl::StatusCode>((*code)[0]), error.message()};
+}
 
 void ResourceCalls::ListPrepared(std::function<void(const Branches&)> done) {
   resource_->ListPrepared(

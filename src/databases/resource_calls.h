@@ -41,6 +41,17 @@ inline absl::Status Loggable(absl::Status error) {
   return error;
 }
 
+// This payload on the error of a branch says that its resource has refused the
+// work. Its only byte is the resource's code, and the error's message is the
+// resource's reason.
+inline constexpr char kRefusalCodePayload[] = "trivet/refusal-code";
+
+absl::Status WithRefusalCode(absl::Status error, absl::StatusCode code);
+
+// Returns the resource's own code and message, or OK if `error` has no
+// kRefusalCodePayload.
+absl::Status RefusalOfResource(const absl::Status& error);
+
 inline absl::Status NoAnswerFromResource(absl::Duration timeout) {
   return absl::UnavailableError("the resource did not answer within " +
                                 absl::FormatDuration(timeout));

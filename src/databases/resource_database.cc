@@ -67,6 +67,8 @@ class ResourceDatabase::Part final : public DatabaseBranch {
   // the branch back even after this process has ended its span.
   static absl::Status ErrorOf(const Vote& no) {
     absl::Status error = absl::AbortedError(no.reason);
+    if (no.is_refusal)
+      error = internal::WithRefusalCode(std::move(error), no.refusal_code);
     if (!no.is_refusal) error.SetPayload(internal::kNoRefusalPayload, {});
     if (!no.is_refusal && no.obstacle == Vote::kOverload)
       error.SetPayload(internal::kOverloadPayload, {});

@@ -211,7 +211,9 @@ class TRIVET_EXPORT DatabaseTransaction {
   absl::Status BeginAll(const std::vector<BranchStart>& branches);
 
   // Commits all branches or none, and blocks until that is done. Returns OK
-  // only if the transaction has committed. Errors:
+  // only if the transaction has committed. Its changes are then visible in
+  // every database, except in one that has failed after the decision. Recovery
+  // commits that branch later. Errors:
   //   kUnknown             The transaction may have committed. Recovery will
   //                        commit all of its branches or none.
   //   kDataLoss            The transaction has committed, but a branch was
@@ -219,7 +221,8 @@ class TRIVET_EXPORT DatabaseTransaction {
   //   kAborted             A conflict or an outage has rolled the transaction
   //                        back. Run it again.
   //   kFailedPrecondition  The transaction was refused, for example by a
-  //                        constraint, and was rolled back.
+  //                        constraint, and was rolled back. RefusalOf returns a
+  //                        resource's own code and message.
   // If one of your statements has failed, the transaction is rolled back with
   // one of the last two codes. On SQLite, that needs the help of
   // SqliteDatabase::StatusOfStatement.

@@ -108,6 +108,8 @@ struct RunTransactionOptions {
 
 namespace internal {
 
+enum class RetryCause;
+
 struct TRIVET_EXPORT TransactionRunner {
   using Sources = std::vector<const AnyConnectionSource*>;
   using Work = absl::FunctionRef<absl::Status(const std::vector<void*>&,
@@ -166,6 +168,9 @@ struct TRIVET_EXPORT TransactionRunner {
   static absl::Status Run(Databases* databases, const Sources& sources,
                           absl::Duration timeout, Work work,
                           const RunTransactionOptions& options);
+
+  // Returns the temporary problem that has rolled `txn` back, if there is one.
+  static RetryCause CauseOf(const DatabaseTransaction& txn);
 
   // Makes the id of `database` known, as its Begin would.
   static absl::Status Admit(DatabaseTransaction* txn, Database* database);
