@@ -21,6 +21,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "tests/adapters/databases/rollback_matchers.h"
 #include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/txn/transaction.h"
@@ -187,11 +188,12 @@ struct Process {
 };
 
 // Returns a label for the outcome.
-std::string RunOnce(Choices* choices) {
+std::string RunInterleaving(Choices* choices) {
   World world;
   world.choices = choices;
   world.recover = [&] { Process(&world).all.Recover().IgnoreError(); };
-  Outcome outcome;
+  absl::Status status;
+  TxnId id;
   {
     Process service(&world);
     DatabaseTransaction txn(&service.all);
@@ -199,17 +201,20 @@ std::string RunOnce(Choices* choices) {
       EXPECT_TRUE(
           txn.Join(db, [db] { return std::make_unique<FakeBranch>(db); }).ok());
     }
-    outcome = txn.Commit().value();
+    status = txn.CommitOrError();
+    id = txn.id();
   }
   std::exchange(world.recover, nullptr)();
   choices->Calm();
   Process next(&world);
   EXPECT_TRUE(next.all.Recover().ok() && next.all.Recover().ok());
-  const bool is_unknown = !outcome.decision.has_value();
-  if (is_unknown) outcome.decision = next.all.OutcomeOf(outcome.id).value();
+  const bool is_unknown = absl::IsUnknown(status);
+  EXPECT_TRUE(status.ok() || is_unknown || IsRollback(status)) << status;
+  const bool committed =
+      is_unknown ? next.all.OutcomeOf(id).value() == Decision::kCommit
+                 : status.ok();
   if (world.late_commit) world.late_commit();
 
-  const bool committed = outcome.decision == Decision::kCommit;
   for (const State state : world.states) {
     EXPECT_NE(state, State::kPrepared);
     EXPECT_EQ(state == State::kCommitted, committed);
@@ -223,7 +228,7 @@ TEST(DatabaseInterleavingTest, AllCommitOrNoneAndTheCallerIsToldWhich) {
   Choices choices;
   std::map<std::string, int> runs;
   do {
-    ++runs[RunOnce(&choices)];
+    ++runs[RunInterleaving(&choices)];
   } while (!HasFailure() && choices.Advance());
   for (const auto& [outcome, count] : runs)
     std::cout << outcome << ": " << count << "\n";

@@ -16,6 +16,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/databases/recovery_clock.h"
+#include "tests/adapters/databases/rollback_matchers.h"
 #include "tests/support/file_resource.h"
 #include "tests/support/real_time.h"
 #include "tests/support/sqlite_file.h"
@@ -62,11 +63,11 @@ struct ResourceDatabaseTest : ::testing::Test {
           files("files", &test->resource),
           all({sqlite.get(), &files}, {absl::InfiniteDuration(), patience}) {}
 
-    Outcome Commit(const std::string& work) {
+    absl::Status Commit(const std::string& work) {
       DatabaseTransaction txn(&all);
       EXPECT_EQ(files.Add(work, &txn), absl::OkStatus());
       EXPECT_EQ(sqlite->Begin(db.get(), &txn), absl::OkStatus());
-      return txn.Commit().value();
+      return txn.CommitOrError();
     }
 
     SqliteFile db;
@@ -80,11 +81,11 @@ struct ResourceDatabaseTest : ::testing::Test {
   TxnId FailAndExit() {
     Process process(this, absl::ZeroDuration());
     // On SQLite, a span begins only in the recovery after a first commit.
-    EXPECT_EQ(process.Commit("read").decision, Decision::kCommit);
+    EXPECT_EQ(process.Commit("read"), absl::OkStatus());
     EXPECT_EQ(process.all.Recover(), absl::OkStatus());
-    const Outcome outcome = process.Commit("fail");
-    EXPECT_EQ(outcome.decision, Decision::kAbort);
-    return outcome.id;
+    const absl::Status error = process.Commit("fail");
+    EXPECT_THAT(error, HasRolledBack());
+    return TxnIdOf(error).value_or(TxnId());
   }
 
   TempDir folder{WhereSyncsAreCheap()};
@@ -118,6 +119,20 @@ TEST_F(ResourceDatabaseTest, OnlyAnUncertainNoVoteCostsARow) {
   EXPECT_EQ(count_rows(FailAndExit()), "0");
 }
 
+TEST_F(ResourceDatabaseTest, ARefusalKeepsTheResourcesCodeAndMessage) {
+  Process process(this, absl::Hours(1));
+  resource.no = Vote::Refusal("no such card", absl::StatusCode::kNotFound);
+  const absl::Status error = process.Commit("fail");
+  EXPECT_TRUE(absl::IsFailedPrecondition(error)) << error;
+  EXPECT_THAT(std::string(error.message()),
+              ::testing::MatchesRegex("refused: resource.*: no such card"));
+  EXPECT_EQ(RefusalOf(error), absl::NotFoundError("no such card"));
+  EXPECT_TRUE(TxnIdOf(error).has_value());
+
+  resource.no = Vote::Conflict("the card is busy");
+  EXPECT_EQ(RefusalOf(process.Commit("fail")), absl::OkStatus());
+}
+
 TEST_F(ResourceDatabaseTest, RecoveryLeavesAnotherProcessTimeToCommit) {
   Process committing(this, absl::Hours(1));
   Process recovering(this, absl::Hours(1));
@@ -125,7 +140,7 @@ TEST_F(ResourceDatabaseTest, RecoveryLeavesAnotherProcessTimeToCommit) {
   resource.on_prepared = [&] {
     EXPECT_EQ(recovering.all.Recover(), absl::OkStatus());
   };
-  EXPECT_EQ(committing.Commit("work").decision, Decision::kCommit);
+  EXPECT_EQ(committing.Commit("work"), absl::OkStatus());
   EXPECT_THAT(resource.applied, ElementsAre("work"));
 }
 
@@ -153,7 +168,7 @@ TEST_F(ResourceDatabaseTest, ABacklogOfAppliedCommitsRaisesNoAlarm) {
     return absl::UnavailableError("no answer");
   };
   for (int i = 0; i < 3; ++i)
-    ASSERT_EQ(committing.Commit("work").decision, Decision::kCommit);
+    ASSERT_EQ(committing.Commit("work"), absl::OkStatus());
   internal::RecoveryTime now = std::chrono::steady_clock::now();
   int calls = 0;
   resource.on_apply = [&](const std::string&) {

@@ -87,12 +87,16 @@ struct ScriptedResource : FileResource {
 };
 
 struct SlowResourceTest : ::testing::Test {
-  Outcome Commit(const std::string& card, const std::string& gift = "read") {
+  // Sets `last_id`.
+  absl::Status Commit(const std::string& card,
+                      const std::string& gift = "read") {
     DatabaseTransaction txn(&all);
     EXPECT_EQ(cards.Add(card, &txn), absl::OkStatus());
     EXPECT_EQ(gifts.Add(gift, &txn), absl::OkStatus());
     EXPECT_EQ(sqlite->Begin(db.get(), &txn), absl::OkStatus());
-    return txn.Commit().value();
+    absl::Status status = txn.CommitOrError();
+    last_id = txn.id();
+    return status;
   }
 
   // Leaves a committed transaction whose branch in `cards` is still prepared.
@@ -100,7 +104,7 @@ struct SlowResourceTest : ::testing::Test {
     auto before = std::exchange(card_api.on_apply, [](const std::string&) {
       return absl::UnavailableError("an outage");
     });
-    EXPECT_EQ(Commit(work).decision, Decision::kCommit);
+    EXPECT_EQ(Commit(work), absl::OkStatus());
     card_api.on_apply = std::move(before);
   }
 
@@ -119,7 +123,8 @@ struct SlowResourceTest : ::testing::Test {
 
   // Leaves a branch in `cards` whose process has crashed before its decision.
   void CrashAfterPrepare() {
-    TxnId id = Commit("read").id;
+    ASSERT_EQ(Commit("read"), absl::OkStatus());
+    TxnId id = last_id;
     id.number.sequence += 1000;
     card_api.Prepare(id, "work", [](const Vote&) {});
   }
@@ -158,20 +163,21 @@ struct SlowResourceTest : ::testing::Test {
   ConnectionSource<sqlite3> source{
       sqlite.get(), [this] { return db.get(); },
       [this](sqlite3*, bool is_reusable) { reusable.push_back(is_reusable); }};
+  TxnId last_id;
 };
 
 TEST_F(SlowResourceTest, APrepareThatTimesOutIsInterrupted) {
-  const Outcome outcome = Commit("hang");
-  EXPECT_THAT(outcome.reason, HasSubstr("did not answer within 100ms"));
-  EXPECT_THAT(card_api.interrupted, ElementsAre(outcome.id));
+  EXPECT_THAT(Commit("hang").ToString(),
+              HasSubstr("did not answer within 100ms"));
+  EXPECT_THAT(card_api.interrupted, ElementsAre(last_id));
   EXPECT_THAT(gift_api.interrupted, IsEmpty());
 }
 
 TEST_F(SlowResourceTest, ANoVoteInterruptsTheOtherResource) {
-  const Outcome outcome = Commit("no", "hang");
-  EXPECT_EQ(outcome.reason, "resource.cards: refused");
+  EXPECT_EQ(Commit("no", "hang").message(),
+            "rolled back, and may be run again: resource.cards: refused");
   EXPECT_THAT(card_api.interrupted, IsEmpty());
-  EXPECT_THAT(gift_api.interrupted, ElementsAre(outcome.id));
+  EXPECT_THAT(gift_api.interrupted, ElementsAre(last_id));
 }
 
 TEST_F(SlowResourceTest, AnOverloadIsRetriedAfterGrowingPauses) {
@@ -210,7 +216,7 @@ TEST_F(SlowResourceTest, ARefusalNamesTheFailureOfAnotherResource) {
       RunTransaction(&all, std::tie(source), absl::Minutes(1), buy);
   EXPECT_TRUE(absl::IsFailedPrecondition(status));
   EXPECT_THAT(
-      status.ToString(),
+      std::string(status.message()),
       EndsWith("too many attempts; an earlier commit: rolled back, and "
                "may be run again: resource.gifts: all threads are busy"));
 }
@@ -299,7 +305,8 @@ TEST_F(SlowResourceTest, TheLogHasAMessageThatTheResourceAllows) {
 TEST_F(SlowResourceTest, AStartAbortsNoRunningTransaction) {
   // SQLite's write lock would keep the new process from storing an abort, so
   // the transaction's branch is prepared by hand.
-  TxnId id = Commit("read").id;
+  ASSERT_EQ(Commit("read"), absl::OkStatus());
+  TxnId id = last_id;
   ++id.number.sequence;
   card_api.Prepare(id, "work", [](const Vote&) {});
   const Databases next({sqlite.get(), &cards},
@@ -312,7 +319,8 @@ TEST_F(SlowResourceTest, AStartAbortsNoRunningTransaction) {
 }
 
 TEST_F(SlowResourceTest, AShortJobFinishesWhatACrashHasLeft) {
-  TxnId id = Commit("read").id;
+  ASSERT_EQ(Commit("read"), absl::OkStatus());
+  TxnId id = last_id;
   ++id.number.sequence;
   card_api.Prepare(id, "work", [](const Vote&) {});
   {
@@ -402,7 +410,7 @@ TEST_F(SlowResourceTest, OneBadBranchKeepsNoShortJobFromTheOthers) {
 
 TEST_F(SlowResourceTest, AnUnansweredCallHidesNoOtherError) {
   card_api.is_silent = true;
-  EXPECT_EQ(Commit("work").decision, Decision::kCommit);
+  EXPECT_EQ(Commit("work"), absl::OkStatus());
   card_api.is_silent = false;
   CommitDuringOutage("work");
   card_api.on_apply = [](const std::string&) {
@@ -419,7 +427,7 @@ TEST_F(SlowResourceTest, AnOpenBranchOfAResourceLocksNoRows) {
     ASSERT_EQ(cards.Add("work", &txn), absl::OkStatus());
     ASSERT_EQ(sqlite->Begin(db.get(), &txn), absl::OkStatus());
     card_api.is_silent = true;
-    EXPECT_EQ(txn.Commit().value().decision, Decision::kCommit);
+    EXPECT_EQ(txn.CommitOrError(), absl::OkStatus());
   }
   EXPECT_THAT(log.Text(), HasSubstr("may stay unfinished in a resource"));
 }

@@ -22,6 +22,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/adapters/databases/rollback_matchers.h"
 #include "tests/support/file_resource.h"
 #include "tests/support/real_time.h"
 #include "tests/support/recorded_log.h"
@@ -64,13 +65,16 @@ struct SqliteDatabaseTest : ::testing::Test {
   }
   ~SqliteDatabaseTest() override { syncs_to_fail = 0; }
 
-  Outcome Commit(const std::string& work,
-                 const char* sql = "INSERT INTO t VALUES (1)") {
+  // Sets `last_id`.
+  absl::Status Commit(const std::string& work,
+                      const char* sql = "INSERT INTO t VALUES (1)") {
     DatabaseTransaction txn(&all);
     EXPECT_EQ(files.Add(work, &txn), absl::OkStatus());
     EXPECT_EQ(sqlite->Begin(db.get(), &txn), absl::OkStatus());
     EXPECT_EQ(db.Run(sql), "");
-    return txn.Commit().value();
+    absl::Status status = txn.CommitOrError();
+    last_id = txn.id();
+    return status;
   }
   absl::Status Begin(sqlite3* connection) {
     DatabaseTransaction txn(&all);
@@ -85,13 +89,13 @@ struct SqliteDatabaseTest : ::testing::Test {
   FileResource resource{folder.path()};
   ResourceDatabase files{"files", &resource};
   Databases all{{sqlite.get(), &files}, {absl::InfiniteDuration()}};
+  TxnId last_id;
 };
 
 TEST_F(SqliteDatabaseTest, CommitsBothWithOneSyncAndDeletesTheRow) {
-  Commit("first");
+  ASSERT_EQ(Commit("first"), absl::OkStatus());
   syncs = 0;
-  const Outcome outcome = Commit("");
-  EXPECT_EQ(outcome.decision, Decision::kCommit);
+  EXPECT_EQ(Commit(""), absl::OkStatus());
   EXPECT_EQ(syncs, 1);
   EXPECT_TRUE(all.Recover().ok());
   EXPECT_EQ(Rows(), "2");
@@ -99,12 +103,13 @@ TEST_F(SqliteDatabaseTest, CommitsBothWithOneSyncAndDeletesTheRow) {
   EXPECT_EQ(
       db.Run("SELECT count(*) FROM trivet_decision WHERE finished IS NULL"),
       "0");
-  EXPECT_TRUE(absl::IsNotFound(all.OutcomeOf(outcome.id).status()));
+  EXPECT_TRUE(absl::IsNotFound(all.OutcomeOf(last_id).status()));
 }
 
 TEST_F(SqliteDatabaseTest, ANoVoteAbortsAndAReadOnlyVoteDoesNot) {
-  EXPECT_EQ(Commit("no").reason, "resource.files: refused");
-  EXPECT_EQ(Commit("read").decision, Decision::kCommit);
+  EXPECT_EQ(Commit("no").message(),
+            "rolled back, and may be run again: resource.files: refused");
+  EXPECT_EQ(Commit("read"), absl::OkStatus());
   EXPECT_EQ(Rows(), "1");
   EXPECT_EQ(all.Counters().aborts, 1U);
 }
@@ -126,9 +131,10 @@ TEST_F(SqliteDatabaseTest, CommitOrErrorIsOkOnlyForACommit) {
   EXPECT_TRUE(absl::IsFailedPrecondition(refused)) << refused;
   EXPECT_THAT(refused.ToString(), HasSubstr("FOREIGN KEY"));
   // That vote is not marked as a refusal.
-  EXPECT_EQ(commit("no", "INSERT INTO customer VALUES (7)"),
-            absl::AbortedError(
-                "rolled back, and may be run again: resource.files: refused"));
+  const absl::Status aborted = commit("no", "INSERT INTO customer VALUES (7)");
+  EXPECT_TRUE(absl::IsAborted(aborted)) << aborted;
+  EXPECT_EQ(aborted.message(),
+            "rolled back, and may be run again: resource.files: refused");
   EXPECT_THAT(resource.committed(), IsEmpty());
   EXPECT_EQ(commit("w", "INSERT INTO customer VALUES (7)"), absl::OkStatus());
   EXPECT_EQ(db.Run("SELECT count(*) FROM customer"), "1");
@@ -140,7 +146,7 @@ TEST_F(SqliteDatabaseTest, LogsAnUnappliedCommitOnceAndWithoutItsWork) {
   resource.on_apply = [](const std::string& work) {
     return absl::InternalError("cannot apply " + work);
   };
-  Commit("secret");
+  ASSERT_EQ(Commit("secret"), absl::OkStatus());
   for (int i = 0; i < 5; ++i) EXPECT_FALSE(all.Recover().ok());
   resource.on_apply = [](const std::string&) { return absl::OkStatus(); };
   EXPECT_EQ(all.Recover(), absl::OkStatus());
@@ -187,8 +193,9 @@ TEST_F(SqliteDatabaseTest, AHelpersCommitIsNoticed) {
     EXPECT_THAT(txn.CommitOrError().ToString(),
                 HasSubstr("tried to commit by itself"));
   }
-  EXPECT_THAT(Commit("w", "ROLLBACK; BEGIN; INSERT INTO t VALUES (1)").reason,
-              HasSubstr("ended before Commit"));
+  EXPECT_THAT(
+      Commit("w", "ROLLBACK; BEGIN; INSERT INTO t VALUES (1)").ToString(),
+      HasSubstr("ended before Commit"));
   EXPECT_EQ(Rows(), "0");
   EXPECT_THAT(resource.prepared(), IsEmpty());
   EXPECT_THAT(resource.committed(), IsEmpty());
@@ -226,7 +233,8 @@ TEST_F(SqliteDatabaseTest, AFailedStatementFailsTheCommit) {
 
 // A process's first commit on SQLite has no span, so its row lasts a minute.
 TEST_F(SqliteDatabaseTest, ALaterProcessNeverCallsACommitAborted) {
-  const TxnId id = Commit("w").id;
+  ASSERT_EQ(Commit("w"), absl::OkStatus());
+  const TxnId id = last_id;
   ASSERT_EQ(all.Recover(), absl::OkStatus());
   Databases later({sqlite.get(), &files}, {absl::InfiniteDuration()});
   syncs = 0;
@@ -246,7 +254,8 @@ TEST_F(SqliteDatabaseTest, AnOutcomeIsOpenWhileRecoveryWaitsForItsBranch) {
                   {absl::InfiniteDuration(), absl::Hours(1)});
   ASSERT_EQ(later.Recover(), absl::OkStatus());
   syncs_to_fail = 100;
-  const TxnId id = Commit("w").id;
+  ASSERT_TRUE(absl::IsUnknown(Commit("w")));
+  const TxnId id = last_id;
   syncs_to_fail = 0;
   EXPECT_EQ(later.OutcomeOf(id).value(), std::nullopt);
   // The process that ran the commit knows that no row can have expired.
@@ -256,19 +265,20 @@ TEST_F(SqliteDatabaseTest, AnOutcomeIsOpenWhileRecoveryWaitsForItsBranch) {
 
 TEST_F(SqliteDatabaseTest, RecoverySkipsItsOwnProcessesCommits) {
   resource.on_prepared = [&] { EXPECT_EQ(all.Recover(), absl::OkStatus()); };
-  EXPECT_EQ(Commit("w").decision, Decision::kCommit);
+  EXPECT_EQ(Commit("w"), absl::OkStatus());
 }
 
 TEST_F(SqliteDatabaseTest, AnIoErrorInCommitIsUnknownUntilSettled) {
   syncs_to_fail = 100;
-  const Outcome outcome = Commit("w");
-  EXPECT_EQ(outcome.decision, std::nullopt);
-  EXPECT_EQ(all.OutcomeOf(outcome.id).value(), std::nullopt);
+  const absl::Status unknown = Commit("w");
+  EXPECT_TRUE(absl::IsUnknown(unknown)) << unknown;
+  EXPECT_EQ(TxnIdOf(unknown), last_id);
+  EXPECT_EQ(all.OutcomeOf(last_id).value(), std::nullopt);
   EXPECT_FALSE(all.Recover().ok());
-  EXPECT_THAT(all.Stuck(), ElementsAre(outcome.id.ToString()));
+  EXPECT_THAT(all.Stuck(), ElementsAre(last_id.ToString()));
   syncs_to_fail = 0;
   EXPECT_TRUE(all.Recover().ok());
-  EXPECT_EQ(all.OutcomeOf(outcome.id).value(), Decision::kAbort);
+  EXPECT_EQ(all.OutcomeOf(last_id).value(), Decision::kAbort);
   EXPECT_EQ(Rows(), "0");
   EXPECT_THAT(resource.prepared(), IsEmpty());
 }
@@ -276,7 +286,7 @@ TEST_F(SqliteDatabaseTest, AnIoErrorInCommitIsUnknownUntilSettled) {
 // The copy has the WAL up to each point of the commit's write.
 TEST_F(SqliteDatabaseTest, APowerLossInCommitKeepsDataAndDecisionTogether) {
   const auto before = std::filesystem::file_size(folder.Sub("db-wal"));
-  const Outcome outcome = Commit("w");
+  ASSERT_EQ(Commit("w"), absl::OkStatus());
   std::set<bool> seen;
   for (auto size = std::filesystem::file_size(folder.Sub("db-wal"));
        size >= before; size -= 512) {
@@ -286,7 +296,7 @@ TEST_F(SqliteDatabaseTest, APowerLossInCommitKeepsDataAndDecisionTogether) {
     std::filesystem::resize_file(copy.Sub("db-wal"), size);
     const bool committed = SqliteDatabase::Open(copy.Sub("db"))
                                .value()
-                               ->Settle(outcome.id)
+                               ->Settle(last_id)
                                ->parts.has_value();
     EXPECT_EQ(SqliteFile(copy.Sub("db")).Run("SELECT count(*) FROM t"),
               committed ? "1" : "0");
@@ -303,9 +313,8 @@ TEST_F(SqliteDatabaseTest, TheBackgroundThreadFinishesAFailedApply) {
     applied.Done()(work);
     return absl::OkStatus();
   };
-  const Outcome outcome = Commit("it's \xff");
-  EXPECT_EQ(outcome.decision, Decision::kCommit);
-  EXPECT_EQ(outcome.reason, "resource.files: disk");
+  EXPECT_EQ(Commit("it's \xff"), absl::OkStatus());
+  EXPECT_THAT(resource.committed(), IsEmpty());
   const Databases other({sqlite.get(), &files},
                         {absl::Milliseconds(1), absl::Milliseconds(1)});
   EXPECT_EQ(applied.Wait(), "it's \xff");
@@ -363,14 +372,14 @@ TEST_F(SqliteDatabaseTest, ACopyDoesNotAbortTheOriginalsCommit) {
   resource.on_apply = [](const std::string&) {
     return absl::UnavailableError("");
   };
-  const Outcome outcome = Commit("w");
+  ASSERT_EQ(Commit("w"), absl::OkStatus());
   resource.on_apply = [](const std::string&) { return absl::OkStatus(); };
   const auto copy = SqliteDatabase::Open(folder.Sub("copy")).value();
   Databases other({copy.get(), &files}, {absl::InfiniteDuration()});
   EXPECT_THAT(other.Recover().ToString(), HasSubstr("copied or moved file"));
-  EXPECT_TRUE(absl::IsFailedPrecondition(other.OutcomeOf(outcome.id).status()));
+  EXPECT_TRUE(absl::IsFailedPrecondition(other.OutcomeOf(last_id).status()));
   EXPECT_EQ(all.Recover(), absl::OkStatus());
-  EXPECT_THAT(resource.committed(), ElementsAre(outcome.id));
+  EXPECT_THAT(resource.committed(), ElementsAre(last_id));
 
   const std::string error(
       Databases({sqlite.get(), copy.get()}).Health().message());
@@ -381,7 +390,7 @@ TEST_F(SqliteDatabaseTest, ACopyDoesNotAbortTheOriginalsCommit) {
 
 TEST_F(SqliteDatabaseTest, ARenamedFileStillDecides) {
   const std::string table = sqlite->decision_table_id();
-  Commit("w");
+  ASSERT_EQ(Commit("w"), absl::OkStatus());
   db.Run("VACUUM; PRAGMA wal_checkpoint");
   std::filesystem::rename(folder.Sub("db"), folder.Sub("new"));
   EXPECT_EQ(
@@ -403,11 +412,10 @@ TEST_F(SqliteDatabaseTest, StatusListsUnappliedAndMixedBranches) {
   using Unfinished = DatabasesStatus::UnfinishedBranch;
   absl::Status error = absl::UnavailableError("disk");
   resource.on_apply = [&](const std::string&) { return error; };
-  const Outcome outcome = Commit("w");
-  EXPECT_EQ(outcome.retry_cause, RetryCause::kNone);
+  EXPECT_EQ(Commit("w"), absl::OkStatus());
   EXPECT_EQ(all.Recover(), error);
   const Unfinished first = all.Status().unfinished.at(0);
-  EXPECT_EQ(first.id, outcome.id);
+  EXPECT_EQ(first.id, last_id);
   EXPECT_EQ(first.state, Unfinished::kUnapplied);
   EXPECT_EQ(first.database, "resource.files");
   EXPECT_EQ(first.last_error, error);
@@ -421,10 +429,10 @@ TEST_F(SqliteDatabaseTest, StatusListsUnappliedAndMixedBranches) {
   EXPECT_GE(all.Status().unfinished.at(0).age, first.age);
 
   error = absl::OkStatus();
-  EXPECT_EQ(sqlite->KeepDecision(outcome.id), absl::OkStatus());
+  EXPECT_EQ(sqlite->KeepDecision(last_id), absl::OkStatus());
   EXPECT_EQ(all.Recover(), absl::OkStatus());
   EXPECT_THAT(all.Status().unfinished, IsEmpty());
-  EXPECT_THAT(resource.committed(), ElementsAre(outcome.id));
+  EXPECT_THAT(resource.committed(), ElementsAre(last_id));
 }
 
 TEST_F(SqliteDatabaseTest, RefusesUnfitConnections) {
@@ -447,7 +455,7 @@ TEST_F(SqliteDatabaseTest, ARefusedBranchDoomsTheTransaction) {
     EXPECT_TRUE(sqlite->Begin(db.get(), &txn).ok());
     db.Run("INSERT INTO t VALUES (1)");
     const absl::Status refused = add(&txn);
-    EXPECT_EQ(txn.Commit().status(), refused);
+    EXPECT_EQ(txn.CommitOrError(), refused);
     EXPECT_EQ(Rows(), "0");
     return refused.code();
   };
@@ -464,7 +472,7 @@ TEST_F(SqliteDatabaseTest, ARefusedBranchDoomsTheTransaction) {
       error(&all,
             [&](auto* txn) { return files.Add(std::string(65537, 'w'), txn); }),
       Code::kInvalidArgument);
-  EXPECT_EQ(DatabaseTransaction(&all).Commit().status().code(),
+  EXPECT_EQ(DatabaseTransaction(&all).CommitOrError().code(),
             Code::kFailedPrecondition);
   EXPECT_EQ(Databases({&files, &files}).Health().code(),
             Code::kInvalidArgument);

@@ -18,6 +18,8 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/outcome.h"
+#include "tests/adapters/databases/rollback_matchers.h"
 #include "tests/adapters/mysql/mysql_and_postgres.h"
 #include "tests/adapters/mysql/mysql_session.h"
 #include "tests/servers/failover_checks.h"
@@ -84,23 +86,21 @@ TEST_P(MysqlAdministrationTest, ACopyThatTakesOverTheAddressIsAnotherServer) {
   options.endpoints = {folder.Sub("./link")};
   const auto idle = MysqlDatabase::Open(options).value();
   for (const MysqlRole role : {MysqlRole::kBranch, MysqlRole::kCommitPoint})
-    EXPECT_THAT(on_the_copy.Move(role).value().reason,
-                HasSubstr("another server"));
+    EXPECT_THAT(on_the_copy.Move(role).ToString(), HasSubstr("another server"));
   moved.ExpectMoved(0);
 
   point_to(moved.mysql);
   // Its id still has the old server's generation.
-  EXPECT_EQ(on_the_copy.Move(MysqlRole::kCommitPoint).value().retry_cause,
-            RetryCause::kUnavailable);
-  EXPECT_EQ(on_the_copy.Move(MysqlRole::kCommitPoint).value().reason, "");
+  EXPECT_THAT(on_the_copy.Move(MysqlRole::kCommitPoint), HasRolledBack());
+  EXPECT_EQ(on_the_copy.last_cause, internal::RetryCause::kUnavailable);
+  EXPECT_EQ(on_the_copy.Move(MysqlRole::kCommitPoint), absl::OkStatus());
   moved.ExpectMoved(1);
   // The old server knows nothing of this commit, and would answer "abort".
   SetMysqlHook([&](MYSQL*, const std::string* sql, int phase) {
     if (phase == 2 && absl::StrContains(*sql, "ONE PHASE"))
       recovery.all.Recover().IgnoreError();
   });
-  EXPECT_EQ(on_the_copy.Move(MysqlRole::kCommitPoint).value().decision,
-            Decision::kCommit);
+  EXPECT_EQ(on_the_copy.Move(MysqlRole::kCommitPoint), absl::OkStatus());
   moved.ExpectMoved(2);
   // An id of release 0.7 has no generation that would show the old server.
   EXPECT_TRUE(idle->Settle(TxnId::Parse("process/0.1").value()).ok());
@@ -201,14 +201,14 @@ TEST_P(MysqlAdministrationTest, TheCallersSettingsAreBoundedAndRestored) {
   bank.my.Must("SET lock_wait_timeout = 77, wait_timeout = 999");
   for (const MysqlRole role : {MysqlRole::kBranch, MysqlRole::kCommitPoint}) {
     const auto look = [&] { EXPECT_EQ(bank.my.Run(waits), "1 60"); };
-    EXPECT_EQ(bank.Move(role, look).value().reason, "");
+    EXPECT_EQ(bank.Move(role, look), absl::OkStatus());
     EXPECT_EQ(bank.my.Run(waits), "0 999");
   }
   bank.my.Must(
       "SET sql_select_limit = 0, character_set_results = utf16, autocommit = "
       "0");
   for (const MysqlRole role : {MysqlRole::kBranch, MysqlRole::kCommitPoint})
-    EXPECT_EQ(bank.Move(role).value().reason, "");
+    EXPECT_EQ(bank.Move(role), absl::OkStatus());
   bank.my.Must("SET character_set_results = utf8mb4");
   EXPECT_EQ(bank.my.Run("SELECT @@autocommit LIMIT 1"), "0");
   ExpectMoved(4);
@@ -235,12 +235,13 @@ TEST(MariaDbTest, AKilledWaitForTheReplicaIsNoPlainCommit) {
         return has_ended.load();
       });
     });
-    const Outcome outcome = bank.Move(role).value();
+    const absl::Status status = bank.Move(role);
     has_ended = true;
     killer.get();
     admin.Must("SET GLOBAL rpl_semi_sync_master_enabled = 0");
-    EXPECT_NE(outcome.reason, "");
-    EXPECT_EQ(outcome.decision.has_value(), role == MysqlRole::kBranch);
+    EXPECT_TRUE(role == MysqlRole::kBranch ? IsRollback(status)
+                                           : absl::IsUnknown(status))
+        << status;
     Eventually([&] {
       return bank.all.Recover().ok() && servers.Root("XA RECOVER").empty();
     });
@@ -290,7 +291,7 @@ TEST_P(MysqlAdministrationTest, HealthShowsAChangedIdentity) {
   EXPECT_EQ(Root("UPDATE trivet_identity SET id = 'restored'"), "");
   EXPECT_TRUE(Says(bank.all.Recover(), Code::kFailedPrecondition,
                    {"restart the service"}));
-  EXPECT_THAT(bank.Move().value().reason, HasSubstr("restart the service"));
+  EXPECT_THAT(bank.Move().ToString(), HasSubstr("restart the service"));
   ExpectMoved(0);
 }
 
@@ -327,7 +328,7 @@ TEST_P(MysqlAdministrationTest, TheManualsTablesSuffice) {
   StoreClient client(mysql.Url());
   EXPECT_GT(TokenOf(client.Take("job")), 0U);
   EXPECT_GT(client.Set("key", 0, "value").value(), 0U);
-  EXPECT_EQ(Bank(*this).Move().value().reason, "");
+  EXPECT_EQ(Bank(*this).Move(), absl::OkStatus());
   EXPECT_EQ(Root("SELECT server_id = @@server_id FROM trivet_primary"), "1");
 }
 

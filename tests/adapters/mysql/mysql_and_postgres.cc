@@ -14,7 +14,6 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -25,10 +24,10 @@
 #include "tests/support/fork.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/adapters/mysql/mysql_database.h"
 #include "trivet/adapters/mysql/mysql_options.h"
 #include "trivet/adapters/postgres/postgres_database.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace {
@@ -106,8 +105,7 @@ Bank::Bank(const MysqlAndPostgres& servers, const MysqlOptions& options)
       pg_db(PostgresDatabase::Open(At(servers.postgres)).value()),
       all({my_db.get(), pg_db.get()}, {absl::InfiniteDuration(), {}}) {}
 
-absl::StatusOr<Outcome> Bank::Move(MysqlRole role,
-                                   absl::FunctionRef<void()> more) {
+absl::Status Bank::Move(MysqlRole role, absl::FunctionRef<void()> more) {
   DatabaseTransaction txn(&all);
   absl::Status status;
   if (role == MysqlRole::kBranch) status = pg_db->Begin(pg.get(), &txn);
@@ -119,7 +117,10 @@ absl::StatusOr<Outcome> Bank::Move(MysqlRole role,
       !pg.Run("UPDATE account SET money = money - 1").empty())
     return absl::AbortedError("a statement failed");
   more();
-  return txn.Commit();
+  absl::Status committed = txn.CommitOrError();
+  last_id = txn.id();
+  last_cause = internal::TransactionRunner::CauseOf(txn);
+  return committed;
 }
 
 }  // namespace trivet

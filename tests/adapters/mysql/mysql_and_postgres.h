@@ -13,9 +13,10 @@
 #include <string>
 
 #include "absl/functional/function_ref.h"
-#include "absl/status/statusor.h"
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "src/txn/outcome.h"
 #include "tests/adapters/mysql/mysql_session.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/servers/mysql_server.h"
@@ -69,7 +70,7 @@ struct Bank {
   Bank(const MysqlAndPostgres& servers, const MysqlOptions& options);
 
   // Moves 1 from PostgreSQL to MySQL, and then calls `more`.
-  absl::StatusOr<Outcome> Move(
+  absl::Status Move(
       MysqlRole role = MysqlRole::kBranch,
       absl::FunctionRef<void()> more = [] {});
 
@@ -78,6 +79,9 @@ struct Bank {
   std::unique_ptr<MysqlDatabase> my_db;
   std::unique_ptr<PostgresDatabase> pg_db;
   Databases all;
+  // The id of the last Move, and the temporary problem that has aborted it.
+  TxnId last_id;
+  internal::RetryCause last_cause = internal::RetryCause::kNone;
 };
 
 }  // namespace trivet

@@ -12,6 +12,8 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/outcome.h"
+#include "tests/adapters/databases/rollback_matchers.h"
 #include "tests/adapters/mysql/mysql_and_postgres.h"
 #include "tests/adapters/mysql/mysql_session.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
@@ -94,28 +96,28 @@ TEST_P(MysqlApplicationTest, SerializableAndShorterWaitsStay) {
       EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
     });
     const auto look = [&] { EXPECT_EQ(bank.my.Run(kWaits), "2 3 55"); };
-    EXPECT_EQ(bank.Move(role, look).value().reason, "");
+    EXPECT_EQ(bank.Move(role, look), absl::OkStatus());
   }
   ExpectMoved(3);
 }
 
 TEST_P(MysqlApplicationTest, AUserWithoutTheDecisionsIsABranchOrCommitsAlone) {
-  ASSERT_EQ(Bank(*this).Move(MysqlRole::kCommitPoint).value().reason, "");
+  ASSERT_EQ(Bank(*this).Move(MysqlRole::kCommitPoint), absl::OkStatus());
   MysqlSession(mysql).Must(
       "REVOKE ALL ON shop.* FROM app; GRANT ALL ON account TO app; " +
       SqlAfter("src/manual/stores/mysql.md", "needs fewer rights"));
   CrashBefore("XA COMMIT");
   Bank bank(*this);
   EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
-  EXPECT_EQ(bank.Move(MysqlRole::kCommitPoint).value().reason, "");
+  EXPECT_EQ(bank.Move(MysqlRole::kCommitPoint), absl::OkStatus());
   ExpectMoved(3);
   for (const bool is_reset : {true, false}) {
     DatabaseTransaction txn(&bank.all);
     ASSERT_TRUE(bank.my_db->Begin(bank.my.get(), &txn).ok());
     bank.my.Must("UPDATE account SET money = money + 1");
     if (is_reset) mysql_reset_connection(bank.my.get());
-    EXPECT_EQ(txn.Commit().value().decision,
-              is_reset ? Decision::kAbort : Decision::kCommit);
+    const absl::Status status = txn.CommitOrError();
+    EXPECT_TRUE(is_reset ? IsRollback(status) : status.ok()) << status;
   }
   EXPECT_EQ(Root("SELECT money FROM account"), "4");
   EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
@@ -133,7 +135,7 @@ TEST_P(MysqlApplicationTest, AConnectionWithUnreadRowsLooksBrokenAfterwards) {
     }
     EXPECT_LT(mysql_get_socket(bank.my.get()), 0);
     mysql_free_result(rows);
-    EXPECT_TRUE(absl::IsUnavailable(bank.Move().status()));
+    EXPECT_TRUE(absl::IsUnavailable(bank.Move()));
     EXPECT_NE(mysql_ping(bank.my.get()), 0);
   }
 }
@@ -143,7 +145,8 @@ TEST_P(MysqlApplicationTest, AnAbortBeforeThePrepareLeavesNoRow) {
   {
     Bank bank(*this);
     const auto reset = [&] { mysql_reset_connection(bank.my.get()); };
-    id = bank.Move(MysqlRole::kBranch, reset).value().id;
+    EXPECT_THAT(bank.Move(MysqlRole::kBranch, reset), HasRolledBack());
+    id = bank.last_id;
   }
   EXPECT_EQ(
       Session(postgres).Run("SELECT 1 FROM trivet_decision WHERE txn = '" +
@@ -161,8 +164,8 @@ TEST_P(MysqlApplicationTest, TheApplicationsOwnIdleTimeoutIsNoRefusal) {
       bank.my.Must("SET wait_timeout = 1");
       Eventually([&] { return Root(find).empty(); });
     };
-    const Outcome outcome = bank.Move(role, pause).value();
-    EXPECT_EQ(outcome.retry_cause, RetryCause::kUnavailable) << outcome.reason;
+    const absl::Status error = bank.Move(role, pause);
+    EXPECT_EQ(bank.last_cause, internal::RetryCause::kUnavailable) << error;
   }
 }
 
@@ -175,9 +178,9 @@ TEST_P(MysqlApplicationTest, AnIdleBranchsErrorNamesTheLimitOfBegin) {
         std::to_string(mysql_thread_id(bank.my.get()));
     Eventually([&] { return Root(find).empty(); });
   };
-  const Outcome outcome = bank.Move(MysqlRole::kBranch, work_elsewhere).value();
-  EXPECT_THAT(outcome.reason, HasSubstr("Begin limits wait_timeout"));
-  EXPECT_EQ(outcome.retry_cause, RetryCause::kUnavailable);
+  const absl::Status error = bank.Move(MysqlRole::kBranch, work_elsewhere);
+  EXPECT_THAT(error.ToString(), HasSubstr("Begin limits wait_timeout"));
+  EXPECT_EQ(bank.last_cause, internal::RetryCause::kUnavailable);
 }
 
 }  // namespace

@@ -21,7 +21,6 @@
 #include "tests/servers/mysql_server.h"
 #include "tests/support/fork.h"
 #include "tests/support/repetitions.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace mysql_crash_test {
@@ -55,12 +54,11 @@ struct MysqlCrashTest : ::testing::TestWithParam<
     };
     SetMysqlHook(count);
     SetStatementHook(count);
-    const auto outcome = bank.Move(std::get<1>(GetParam()));
+    const absl::Status status = bank.Move(std::get<1>(GetParam()));
     SetMysqlHook(nullptr);
     SetStatementHook(nullptr);
-    if (outcome.ok() && !outcome->decision.has_value()) return kUnknown;
-    return outcome.ok() && outcome->decision == Decision::kCommit ? kCommitted
-                                                                  : kAborted;
+    if (absl::IsUnknown(status)) return kUnknown;
+    return status.ok() ? kCommitted : kAborted;
   }
 
   // Returns nullopt if the transfer has fewer steps.

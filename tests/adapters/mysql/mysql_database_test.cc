@@ -17,6 +17,8 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/outcome.h"
+#include "tests/adapters/databases/rollback_matchers.h"
 #include "tests/adapters/mysql/mysql_and_postgres.h"
 #include "tests/adapters/mysql/mysql_session.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
@@ -69,16 +71,11 @@ TEST_P(MysqlDatabaseTest, CommitsInBothRolesWhateverTheServersDefaults) {
     EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
     bank.my.Must("SET innodb_lock_wait_timeout = 77; DO LAST_INSERT_ID(5)");
     for (const MysqlRole role : {kBranch, kCommitPoint}) {
-      const Outcome outcome =
-          bank.Move(role,
-                    [&] {
-                      EXPECT_LE(std::stoi(bank.my.Run(
-                                    "SELECT @@innodb_lock_wait_timeout")),
-                                6);
-                    })
-              .value();
-      EXPECT_EQ(outcome.decision, Decision::kCommit);
-      EXPECT_EQ(outcome.reason, "");
+      const absl::Status status = bank.Move(role, [&] {
+        EXPECT_LE(std::stoi(bank.my.Run("SELECT @@innodb_lock_wait_timeout")),
+                  6);
+      });
+      EXPECT_EQ(status, absl::OkStatus());
       EXPECT_EQ(
           bank.my.Run("SELECT @@innodb_lock_wait_timeout + LAST_INSERT_ID()"),
           "82");
@@ -103,7 +100,7 @@ TEST_P(MysqlDatabaseTest, CommitsBesideSqliteAndRollsBackWithoutCommit) {
     my.Must("UPDATE account SET money = money + 1");
     file.Run("INSERT INTO moves VALUES (1)");
     if (!commits) continue;
-    EXPECT_EQ(txn.Commit().value().decision, Decision::kCommit);
+    EXPECT_EQ(txn.CommitOrError(), absl::OkStatus());
   }
   EXPECT_EQ(Root("SELECT money FROM account"), "1");
   EXPECT_EQ(file.Run("SELECT count(*) FROM moves"), "1");
@@ -153,7 +150,7 @@ TEST_P(MysqlDatabaseTest, AnUnknownXidIsNotFinishedWhileItsConnectionLives) {
             "SELECT count(*) FROM trivet_decision WHERE finished IS NULL"),
         "1");
   });
-  EXPECT_EQ(paused.Move().value().reason, "");
+  EXPECT_EQ(paused.Move(), absl::OkStatus());
   ExpectMoved(1);
 }
 
@@ -175,7 +172,7 @@ TEST_P(MysqlDatabaseTest, TheManualsKillFreesAPausedClientsBranch) {
     EXPECT_EQ(other.all.Recover(), absl::OkStatus());
     ExpectMoved(1);
   });
-  EXPECT_EQ(paused.Move().value().decision, Decision::kCommit);
+  EXPECT_EQ(paused.Move(), absl::OkStatus());
   ExpectMoved(1);
 }
 
@@ -191,7 +188,7 @@ TEST(MariaDbTest, ABranchsCommitIsSyncedBeforeItsReply) {
   Bank bank(servers);
   BeforeMysql("XA COMMIT",
               [&](auto...) { before = position("Innodb_lsn_current"); });
-  EXPECT_EQ(bank.Move().value().reason, "");
+  EXPECT_EQ(bank.Move(), absl::OkStatus());
   EXPECT_GT(position("Innodb_lsn_flushed"), before);
 }
 
@@ -199,7 +196,7 @@ TEST_P(MysqlDatabaseTest, AConnectionThatCannotFinishItsBranchIsClosed) {
   KeepBranchesAttached();
   Bank bank(*this);
   BeforeMysql("XA COMMIT", [](MYSQL*, std::string* sql) { *sql = "nonsense"; });
-  EXPECT_EQ(bank.Move().value().decision, Decision::kCommit);
+  EXPECT_EQ(bank.Move(), absl::OkStatus());
   EXPECT_NE(mysql_ping(bank.my.get()), 0);
   Eventually([&] { return bank.all.Recover().ok(); });
   ExpectMoved(1);
@@ -207,16 +204,12 @@ TEST_P(MysqlDatabaseTest, AConnectionThatCannotFinishItsBranchIsClosed) {
 
 TEST_P(MysqlDatabaseTest, NoStatementCanCommitTheCommitPointAlone) {
   Bank bank(*this);
-  const Outcome outcome =
-      bank.Move(kCommitPoint,
-                [&] {
-                  EXPECT_EQ(bank.my.Run("COMMIT"), "error 1399");
-                  EXPECT_EQ(bank.my.Run("CREATE TABLE more (x INT)"),
-                            "error 1399");
-                  bank.pg.Run("SELECT 1 / 0");
-                })
-          .value();
-  EXPECT_EQ(outcome.decision, Decision::kAbort);
+  const absl::Status status = bank.Move(kCommitPoint, [&] {
+    EXPECT_EQ(bank.my.Run("COMMIT"), "error 1399");
+    EXPECT_EQ(bank.my.Run("CREATE TABLE more (x INT)"), "error 1399");
+    bank.pg.Run("SELECT 1 / 0");
+  });
+  EXPECT_THAT(status, HasRolledBack());
   ExpectMoved(0);
 }
 
@@ -227,26 +220,20 @@ TEST_P(MysqlDatabaseTest, ADeadlocksVictimAbortsAndMayRetry) {
   for (const MysqlRole role : {kBranch, kCommitPoint}) {
     const MysqlSession heavier(mysql);
     heavier.Must("BEGIN; UPDATE account SET money = 9 WHERE id > 1");
-    const Outcome outcome =
-        bank.Move(
-                role,
-                [&] {
-                  auto waits = std::async(std::launch::async, [&] {
-                    heavier.Must(
-                        "UPDATE account SET money = 9 WHERE id = 1; ROLLBACK");
-                  });
-                  EXPECT_EQ(
-                      bank.my.Run("UPDATE account SET money = 8 WHERE id = 2"),
-                      "error 1213");
-                  waits.get();
-                  bank.my.Run("UPDATE account SET money = 100 WHERE id = 1");
-                })
-            .value();
-    EXPECT_EQ(outcome.decision, Decision::kAbort);
-    EXPECT_EQ(outcome.retry_cause, RetryCause::kDeadlock) << outcome.reason;
+    const absl::Status status = bank.Move(role, [&] {
+      auto waits = std::async(std::launch::async, [&] {
+        heavier.Must("UPDATE account SET money = 9 WHERE id = 1; ROLLBACK");
+      });
+      EXPECT_EQ(bank.my.Run("UPDATE account SET money = 8 WHERE id = 2"),
+                "error 1213");
+      waits.get();
+      bank.my.Run("UPDATE account SET money = 100 WHERE id = 1");
+    });
+    EXPECT_THAT(status, HasRolledBack());
+    EXPECT_EQ(bank.last_cause, internal::RetryCause::kDeadlock) << status;
     ExpectMoved(0);
   }
-  EXPECT_EQ(bank.Move().value().decision, Decision::kCommit);
+  EXPECT_EQ(bank.Move(), absl::OkStatus());
 }
 
 TEST_P(MysqlDatabaseTest, RecoverysAbortStopsTheCommitPoint) {
@@ -255,8 +242,8 @@ TEST_P(MysqlDatabaseTest, RecoverysAbortStopsTheCommitPoint) {
   BeforeMysql("trivet_decision (txn, parts)", [&](auto...) {
     EXPECT_EQ(other.all.Recover(), absl::OkStatus());
   });
-  const Outcome outcome = slow.Move(kCommitPoint).value();
-  EXPECT_THAT(outcome.reason, HasSubstr("recovery aborted it"));
+  const absl::Status status = slow.Move(kCommitPoint);
+  EXPECT_THAT(status.ToString(), HasSubstr("recovery aborted it"));
   ExpectMoved(0);
 }
 
@@ -270,7 +257,7 @@ TEST_P(MysqlDatabaseTest, ALostReplyToTheCommitIsSettledByTheRow) {
          MSG_DONTWAIT);
     shutdown(mysql_get_socket(connection), SHUT_RDWR);
   });
-  EXPECT_EQ(bank.Move(kCommitPoint).value().decision, Decision::kCommit);
+  EXPECT_EQ(bank.Move(kCommitPoint), absl::OkStatus());
   ExpectMoved(1);
 }
 
@@ -278,7 +265,7 @@ TEST_P(MysqlDatabaseTest, ABranchWithoutItsRowIsRolledBack) {
   Bank bank(*this);
   BeforeMysql("trivet_branch SELECT",
               [](MYSQL*, std::string* sql) { *sql = "nonsense"; });
-  EXPECT_EQ(bank.Move().value().decision, Decision::kAbort);
+  EXPECT_THAT(bank.Move(), HasRolledBack());
   ExpectMoved(0);
 
   const std::string xid =
@@ -306,11 +293,11 @@ TEST_P(MysqlDatabaseTest, AFailedStatementFailsTheCommit) {
     EXPECT_EQ(bank.my.Run("SELECT money FROM account"), "1");
   };
   for (const MysqlRole role : {kBranch, kCommitPoint}) {
-    for (const Outcome& outcome : {bank.Move(role, fail).value(),
-                                   bank.Move(role, fail_and_go_on).value()}) {
-      EXPECT_TRUE(absl::IsFailedPrecondition(outcome.ToStatus()));
-      EXPECT_THAT(outcome.reason, HasSubstr("plicate entry"));
-      EXPECT_THAT(outcome.reason, HasSubstr("INSERT IGNORE"));
+    for (const absl::Status& status :
+         {bank.Move(role, fail), bank.Move(role, fail_and_go_on)}) {
+      EXPECT_TRUE(absl::IsFailedPrecondition(status));
+      EXPECT_THAT(status.ToString(), HasSubstr("plicate entry"));
+      EXPECT_THAT(status.ToString(), HasSubstr("INSERT IGNORE"));
     }
   }
   ExpectMoved(0);
@@ -318,7 +305,7 @@ TEST_P(MysqlDatabaseTest, AFailedStatementFailsTheCommit) {
   // Neither a warning nor an error from before Begin counts.
   fail();
   const auto warn = [&] { bank.my.Must("INSERT IGNORE account VALUE (1, 0)"); };
-  EXPECT_EQ(bank.Move(kBranch, warn).value().decision, Decision::kCommit);
+  EXPECT_EQ(bank.Move(kBranch, warn), absl::OkStatus());
   ExpectMoved(1);
 }
 
@@ -330,9 +317,9 @@ TEST_P(MysqlDatabaseTest, AnIgnoredLockTimeoutIsNoRefusal) {
         "wait timeout exceeded; try restarting transaction'");
     EXPECT_EQ(bank.my.Run("SELECT 1"), "1");
   };
-  const Outcome outcome = bank.Move(kBranch, time_out_and_go_on).value();
-  EXPECT_EQ(outcome.decision, Decision::kAbort);
-  EXPECT_FALSE(outcome.is_refusal);
+  const absl::Status status = bank.Move(kBranch, time_out_and_go_on);
+  EXPECT_THAT(status, HasRolledBack());
+  EXPECT_TRUE(absl::IsAborted(status)) << status;
 }
 
 TEST_P(MysqlDatabaseTest, AStatementThatWasNeverSentFailsTheCommit) {
@@ -341,10 +328,10 @@ TEST_P(MysqlDatabaseTest, AStatementThatWasNeverSentFailsTheCommit) {
   MYSQL_STMT* const update = mysql_stmt_init(bank.my.get());
   ASSERT_EQ(mysql_stmt_prepare(update, sql.data(), sql.size()), 0);
   const auto unbound = [&] { EXPECT_NE(mysql_stmt_execute(update), 0); };
-  EXPECT_THAT(bank.Move(kBranch, unbound).value().reason,
+  EXPECT_THAT(bank.Move(kBranch, unbound).ToString(),
               HasSubstr("No data supplied"));
   ExpectMoved(0);
-  EXPECT_EQ(bank.Move().value().decision, Decision::kCommit);
+  EXPECT_EQ(bank.Move(), absl::OkStatus());
   mysql_stmt_close(update);
 }
 
@@ -357,38 +344,36 @@ TEST_P(MysqlDatabaseTest, ABranchWithoutChangesSurvivesACrash) {
     mysql.Kill();
     mysql.Start();
   });
-  const Outcome outcome = txn.Commit().value();
-  EXPECT_EQ(outcome.decision, Decision::kCommit);
-  EXPECT_EQ(outcome.reason, "");
+  EXPECT_EQ(txn.CommitOrError(), absl::OkStatus());
   EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch WHERE xid > ''"), "1");
 }
 
 TEST_P(MysqlDatabaseTest, AnUnfitConnectionIsRefused) {
   Bank bank(*this);
   bank.my.Must("BEGIN");
-  EXPECT_TRUE(Says(bank.Move().status(), Code::kFailedPrecondition,
-                   {"open transaction"}));
+  EXPECT_TRUE(
+      Says(bank.Move(), Code::kFailedPrecondition, {"open transaction"}));
   bank.my.Must("ROLLBACK");
   for (const MysqlRole role : {kBranch, kCommitPoint}) {
     const auto reset = [&] { mysql_reset_connection(bank.my.get()); };
-    EXPECT_THAT(bank.Move(role, reset).value().reason, HasSubstr("was reset"));
+    EXPECT_THAT(bank.Move(role, reset).ToString(), HasSubstr("was reset"));
     const auto age = [&] {
       bank.my.Must("SET @trivet_began = @trivet_began - 43200000000");
     };
-    EXPECT_THAT(bank.Move(role, age).value().reason, HasSubstr("12 hours"));
+    EXPECT_THAT(bank.Move(role, age).ToString(), HasSubstr("12 hours"));
   }
   EXPECT_EQ(Root("SELECT txn FROM trivet_decision WHERE finished IS NULL"), "");
   const my_bool on = 1;
   mysql_options(bank.my.get(), MYSQL_OPT_RECONNECT, &on);
-  EXPECT_TRUE(Says(bank.Move().status(), Code::kFailedPrecondition,
-                   {"MYSQL_OPT_RECONNECT"}));
+  EXPECT_TRUE(
+      Says(bank.Move(), Code::kFailedPrecondition, {"MYSQL_OPT_RECONNECT"}));
 
   const MysqlServer other(GetParam());
-  EXPECT_THAT(Bank(*this, OptionsFor(other)).Move().value().reason,
+  EXPECT_THAT(Bank(*this, OptionsFor(other)).Move().ToString(),
               HasSubstr("another server"));
   Bank durable(*this);
   EXPECT_EQ(Root("SET GLOBAL innodb_flush_log_at_trx_commit = 0"), "");
-  EXPECT_THAT(durable.Move().value().reason,
+  EXPECT_THAT(durable.Move().ToString(),
               HasSubstr("innodb_flush_log_at_trx_commit"));
   ExpectMoved(0);
 }
@@ -450,17 +435,14 @@ TEST_P(MysqlDatabaseTest, ChangesThatCannotRollBackAreReported) {
   EXPECT_EQ(Root("CREATE TABLE log (x INT) ENGINE = MyISAM"), "");
   Bank bank(*this);
   for (const MysqlRole role : {kBranch, kCommitPoint}) {
-    const Outcome outcome =
-        bank.Move(role,
-                  [&] {
-                    bank.my.Must("INSERT INTO log VALUES (1)");
-                    // This fails only when the commit has begun.
-                    bank.pg.Run(
-                        "CREATE TABLE seat (n int UNIQUE INITIALLY DEFERRED); "
-                        "INSERT INTO seat VALUES (1), (1)");
-                  })
-            .value();
-    EXPECT_THAT(outcome.reason, HasSubstr("1196"));
+    const absl::Status status = bank.Move(role, [&] {
+      bank.my.Must("INSERT INTO log VALUES (1)");
+      // This fails only when the commit has begun.
+      bank.pg.Run(
+          "CREATE TABLE seat (n int UNIQUE INITIALLY DEFERRED); "
+          "INSERT INTO seat VALUES (1), (1)");
+    });
+    EXPECT_THAT(status.ToString(), HasSubstr("1196"));
   }
   ExpectMoved(0);
 }
@@ -510,7 +492,8 @@ TEST_P(MysqlDatabaseTest, OldRowsExpireWhileABranchIsPrepared) {
     for (int batch = 0; batch < 5; ++batch)
       EXPECT_EQ(bank.my_db->Expire(), absl::OkStatus());
   });
-  const TxnId id = bank.Move().value().id;
+  ASSERT_EQ(bank.Move(), absl::OkStatus());
+  const TxnId id = bank.last_id;
   EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch"), "2");
   EXPECT_EQ(Root("SELECT txn FROM trivet_decision WHERE finished IS NULL"), "");
   EXPECT_EQ(
@@ -542,9 +525,7 @@ TEST_P(MysqlDatabaseTest, APlannedFailOverDuringACommitLosesNothing) {
       Promote(replica);
     });
     const bool decides = absl::StrContains(step, "ONE");
-    const bool commits =
-        bank.Move(decides ? kCommitPoint : kBranch).value().decision ==
-        Decision::kCommit;
+    const bool commits = bank.Move(decides ? kCommitPoint : kBranch).ok();
     Eventually([&] { return bank.all.Recover().ok(); });
     EXPECT_EQ(MysqlSession(replica).Run("SELECT money FROM account"),
               commits ? "1" : "0");

@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/adapters/databases/rollback_matchers.h"
 #include "tests/adapters/mysql/mysql_and_postgres.h"
 #include "tests/adapters/mysql/mysql_session.h"
 #include "tests/servers/mysql_server.h"
@@ -26,7 +27,6 @@
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/mysql/mysql_database.h"
 #include "trivet/adapters/mysql/mysql_options.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet::mysql_prepare_test {
 namespace {
@@ -72,7 +72,7 @@ class Shards {
     for (size_t i = 0; i < databases_.size(); ++i)
       EXPECT_TRUE(databases_[i]->Begin(sessions_[i]->get(), &txn).ok());
     const int before = MysqlRoundTrips();
-    EXPECT_EQ(txn.Commit().value().decision, Decision::kCommit);
+    EXPECT_EQ(txn.CommitOrError(), absl::OkStatus());
     return MysqlRoundTrips() - before;
   }
 
@@ -97,12 +97,12 @@ struct MysqlPrepareTest : ::testing::TestWithParam<MysqlServer::Product>,
                           MysqlAndPostgres {
   MysqlPrepareTest() : MysqlAndPostgres(GetParam()) {}
 
-  Outcome MoveWith(const Fault& fault, Bank& bank) const {
+  absl::Status MoveWith(const Fault& fault, Bank& bank) const {
     const auto strike = [&] {
       MysqlSession(mysql).Must(fault.as_root);
       bank.my.Must(fault.in_the_branch);
     };
-    return bank.Move(MysqlRole::kBranch, strike).value();
+    return bank.Move(MysqlRole::kBranch, strike);
   }
 
   // Expects a commit, and a shorter timeout only during the transaction.
@@ -112,7 +112,7 @@ struct MysqlPrepareTest : ::testing::TestWithParam<MysqlServer::Product>,
     };
     bank.my.Must("SET lock_wait_timeout = 77");
     const auto look = [&] { EXPECT_LE(wait(), 6); };
-    EXPECT_EQ(bank.Move(MysqlRole::kBranch, look).value().reason, "");
+    EXPECT_EQ(bank.Move(MysqlRole::kBranch, look), absl::OkStatus());
     EXPECT_EQ(wait(), 77);
   }
 
@@ -148,8 +148,8 @@ TEST_P(MysqlPrepareTest, ABranchThatFailsACheckIsRolledBack) {
     SCOPED_TRACE(fault.reason);
     Bank bank(*this);
     // The checks must see a change after they were prepared and have run.
-    ASSERT_EQ(bank.Move().value().reason, "");
-    EXPECT_THAT(MoveWith(fault, bank).reason, HasSubstr(fault.reason));
+    ASSERT_EQ(bank.Move(), absl::OkStatus());
+    EXPECT_THAT(MoveWith(fault, bank).ToString(), HasSubstr(fault.reason));
     ExpectMoved(++moved);
     EndFaults();
   }
@@ -160,7 +160,7 @@ TEST_P(MysqlPrepareTest, RecoveryRollsBackABranchThatHasFailedACheck) {
     SCOPED_TRACE(fault.reason);
     CrashBeforeRollBack([&] {
       Bank bank(*this);
-      MoveWith(fault, bank);
+      MoveWith(fault, bank).IgnoreError();
     });
     const bool is_prepared =
         !mysql.is_mariadb() || Root("SELECT @@read_only") == "0";
@@ -175,21 +175,21 @@ TEST_P(MysqlPrepareTest, RecoveryRollsBackABranchThatHasFailedACheck) {
 TEST_P(MysqlPrepareTest, NothingIsPreparedOnAnotherServerOrOnAReplica) {
   const MysqlServer intended(GetParam());
   Bank bank(*this);
-  EXPECT_THAT(Bank(*this, OptionsFor(intended)).Move().value().reason,
+  EXPECT_THAT(Bank(*this, OptionsFor(intended)).Move().ToString(),
               HasSubstr("another server"));
 
   MysqlSession(mysql).Must("SET GLOBAL read_only = 1");
   DatabaseTransaction txn(&bank.all);
   ASSERT_TRUE(bank.pg_db->Begin(bank.pg.get(), &txn).ok());
   ASSERT_TRUE(bank.my_db->Begin(bank.my.get(), &txn).ok());
-  EXPECT_THAT(txn.Commit().value().reason, HasSubstr("read-only"));
+  EXPECT_THAT(txn.CommitOrError().ToString(), HasSubstr("read-only"));
   EXPECT_EQ(CounterOf(mysql, "Com_xa_prepare"), "0");
   ExpectMoved(0);
 }
 
 TEST_P(MysqlPrepareTest, AConnectionPreparesItsStatementsOnce) {
   Bank bank(*this);
-  for (int i = 0; i < 3; ++i) EXPECT_EQ(bank.Move().value().reason, "");
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(bank.Move(), absl::OkStatus());
   EXPECT_EQ(CounterOf(mysql, "Com_prepare_sql"), "4");
   EXPECT_EQ(CounterOf(mysql, "Com_execute_sql"), "15");
 }
@@ -241,13 +241,13 @@ TEST(MariaDbPrepareTest, NoPrepareStartsBehindOneThatWaitsForAReplica) {
   Bank bank(servers, options);
   const MysqlSession admin(servers.mysql);
   WaitForReplicas(admin, "AFTER_SYNC");
-  EXPECT_EQ(bank.Move().value().decision, Decision::kAbort);
+  EXPECT_THAT(bank.Move(), HasRolledBack());
 
   const MysqlSession second(servers.mysql, "app");
   DatabaseTransaction txn(&bank.all);
   ASSERT_TRUE(bank.pg_db->Begin(bank.pg.get(), &txn).ok());
   ASSERT_TRUE(bank.my_db->Begin(second.get(), &txn).ok());
-  EXPECT_EQ(txn.Commit().value().decision, Decision::kAbort);
+  EXPECT_THAT(txn.CommitOrError(), HasRolledBack());
   EXPECT_EQ(CounterOf(servers.mysql, "Com_xa_prepare"), "1");
   admin.Must("SET GLOBAL rpl_semi_sync_master_enabled = 0");
 }
@@ -271,7 +271,7 @@ TEST(MariaDbPrepareTest, NoIdleTimeoutOverridesTheLimitOfAMinute) {
 
   const auto expect_move = [&](const char* during, const char* after) {
     const auto look = [&] { EXPECT_EQ(bank.my.Run(kTimeouts), during); };
-    EXPECT_EQ(bank.Move(MysqlRole::kBranch, look).value().reason, "");
+    EXPECT_EQ(bank.Move(MysqlRole::kBranch, look), absl::OkStatus());
     EXPECT_EQ(bank.my.Run(kTimeouts), after);
   };
   expect_move("60 60 60", "700 800 900");

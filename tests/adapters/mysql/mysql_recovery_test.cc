@@ -198,10 +198,10 @@ TEST_P(MysqlRecoveryTest, ALaggingFailOverIsReported) {
   MysqlOptions both = OptionsFor(mysql);
   both.endpoints.push_back(OptionsFor(replica).endpoints[0]);
   Bank bank(*this, both);
-  ASSERT_EQ(bank.Move().value().reason, "");
+  ASSERT_EQ(bank.Move(), absl::OkStatus());
   AwaitReplica(replica, mysql);
   MysqlSession(replica).Must("STOP REPLICA");
-  for (int i = 0; i < 3; ++i) ASSERT_EQ(bank.Move().value().reason, "");
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(bank.Move(), absl::OkStatus());
   ASSERT_EQ(bank.all.Recover(), absl::OkStatus());
   mysql.Kill();
   Promote(replica);
@@ -214,7 +214,7 @@ TEST_P(MysqlRecoveryTest, ALaggingFailOverIsReported) {
 
 TEST_P(MysqlRecoveryTest, AClockThatWasAheadCausesNoFalseLoss) {
   Bank bank(*this);
-  ASSERT_EQ(bank.Move().value().decision, Decision::kCommit);
+  ASSERT_EQ(bank.Move(), absl::OkStatus());
   const auto expire_in_two_days = [&] {
     EXPECT_EQ(Root("UPDATE trivet_branch SET prepared = prepared - 1728e8"),
               "");
@@ -252,8 +252,7 @@ TEST_P(MysqlRecoveryTest, TheManualsRebuildKeepsAReplicaRunning) {
   std::atomic<bool> has_ended{false};
   auto load = std::async(std::launch::async, [&] {
     while (!has_ended) {
-      const auto outcome = bank.Move();
-      if (outcome.ok() && outcome->decision == Decision::kCommit) ++commits;
+      if (bank.Move().ok()) ++commits;
     }
   });
   const std::string sql = SqlAfter("src/manual/stores/mysql.md", "### Shrink");

@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/adapters/databases/rollback_matchers.h"
 #include "tests/adapters/mysql/mysql_and_postgres.h"
 #include "tests/adapters/mysql/mysql_session.h"
 #include "tests/servers/failover_checks.h"
@@ -100,7 +101,12 @@ TEST_P(MysqlReplicaTest, HealthShowsThatTheServerHasStoppedSyncing) {
 }
 
 TEST_P(MysqlReplicaTest, RecoveryLeavesABranchThatARestoreReplays) {
-  const Outcome paid = Bank(*this).Move().value();
+  TxnId paid;
+  {
+    Bank payer(*this);
+    ASSERT_EQ(payer.Move(), absl::OkStatus());
+    paid = payer.last_id;
+  }
   // As a minute later.
   ASSERT_EQ(Session(postgres).Run("DELETE FROM trivet_decision WHERE finished "
                                   "< now() - interval '23 h'"),
@@ -111,8 +117,8 @@ TEST_P(MysqlReplicaTest, RecoveryLeavesABranchThatARestoreReplays) {
   MysqlSession(mysql).Must(absl::StrCat(
       "DELETE FROM trivet_branch; XA START ", xid,
       "; INSERT INTO trivet_branch VALUES ('", std::string(32, 'a'), "', '",
-      paid.id.ToString(), "', (UNIX_TIMESTAMP() - 3600) * 1000000); XA END ",
-      xid, "; XA PREPARE ", xid));
+      paid.ToString(), "', (UNIX_TIMESTAMP() - 3600) * 1000000); XA END ", xid,
+      "; XA PREPARE ", xid));
   absl::Status health;
   Eventually([&] {
     health = bank.all.Recover();
@@ -137,7 +143,7 @@ TEST(MysqlMoveTest, AServiceFollowsAMoveFromMariaDbToMysql) {
   Bank bank(moved, options);
   ASSERT_EQ(old.Root("SET GLOBAL read_only = 1"), "");
   ASSERT_EQ(moved.Root("SET GLOBAL read_only = 0"), "");
-  Eventually([&] { return bank.Move().value().decision == Decision::kCommit; });
+  Eventually([&] { return bank.Move().ok(); });
   moved.ExpectMoved(1);
 }
 
@@ -163,7 +169,7 @@ struct MariaDbWithoutReplicaTest : ::testing::Test, MysqlAndPostgres {
 TEST_F(MariaDbWithoutReplicaTest, APrepareThatNoReplicaHasDoesNotCount) {
   Bank bank(*this, options);
   RequireReplica("AFTER_COMMIT");
-  EXPECT_EQ(bank.Move().value().decision, Decision::kAbort);
+  EXPECT_THAT(bank.Move(), HasRolledBack());
   ExpectAbortedAfterTheWait(bank);
 }
 

@@ -12,13 +12,13 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/outcome.h"
 #include "tests/adapters/mysql/mysql_session.h"
 #include "tests/servers/mysql_server.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/adapters/mysql/mysql_database.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet::mysql_retry_test {
 namespace {
@@ -160,9 +160,9 @@ TEST_P(MysqlRetryTest, AUsersResourceLimitIsAnOutage) {
   ASSERT_EQ(limited.Run("UPDATE account SET money = 2"), "error 1226");
   EXPECT_TRUE(
       absl::IsUnavailable(MysqlDatabase::StatusOfStatement(limited.get())));
-  const Outcome outcome = txn.Commit().value();
-  EXPECT_THAT(outcome.reason, HasSubstr("error 1226"));
-  EXPECT_EQ(outcome.retry_cause, RetryCause::kUnavailable);
+  EXPECT_THAT(txn.CommitOrError().ToString(), HasSubstr("error 1226"));
+  EXPECT_EQ(internal::TransactionRunner::CauseOf(txn),
+            internal::RetryCause::kUnavailable);
 }
 
 TEST_P(MysqlRetryTest, TheServerRejectsTheFunctionsCommit) {

@@ -169,7 +169,7 @@ TEST_F(UnusableConnectionTest, AFailedReconnectAfterBeginAbortsTheCommit) {
   mysql_ping(session.get());
   mysql_real_connect(session.get(), "localhost", "root", "", "shop", 0,
                      missing.c_str(), 0);
-  EXPECT_EQ(txn.Commit().value().ToStatus().code(), absl::StatusCode::kAborted);
+  EXPECT_EQ(txn.CommitOrError().code(), absl::StatusCode::kAborted);
 }
 
 }  // namespace

@@ -54,8 +54,11 @@ struct TxnLogTest : ::testing::Test {
     a_log = nullptr;
   }
   std::string LeaveInDoubt() {
-    bank->RunAsync({{"a", "pay\n\xff"}, {"absent", ""}}, {absl::Hours(1)},
-                   [](const auto&) {});
+    CommitOptions patient;
+    patient.prepare_timeout = absl::Hours(1);
+    bank->TryCommitAsync(
+        {{"a", "pay\n\xff"}, {"absent", ""}},
+        [](const CommitResult& /*result*/) {}, patient);
     Eventually([&] { return !a->InDoubt().empty(); });
     return a->InDoubt().at(0).id.ToString();
   }
@@ -85,15 +88,15 @@ TEST_F(TxnLogTest, ListsAndShowsWithoutDeposingARole) {
   Process show({TRIVET_TOOL, "txn", "show", id, a_path, "--json"});
   EXPECT_EQ(show.Status(), 0);
   EXPECT_THAT(show.said(), HasSubstr(R"("hex": "7061790aff")"));
-  const Outcome next = bank->Run({{"a", "w"}}).value();
-  EXPECT_EQ(next.decision, Decision::kCommit);
+  const CommitResult next = bank->TryCommit({{"a", "w"}});
+  EXPECT_TRUE(next.ok()) << next.status();
 }
 
 TEST_F(TxnLogTest, ReadsALogThatIsBeingWritten) {
   std::atomic<bool> done{false};
   std::thread load([&] {
     for (int i = 0; i < 2000 && !done; ++i)
-      EXPECT_TRUE(bank->Run({{"a", "w"}}).ok());
+      EXPECT_TRUE(bank->TryCommit({{"a", "w"}}).ok());
   });
   for (int i = 0; i < 5; ++i)
     EXPECT_THAT(TxnTool({{a_path, bank_path}}), HasSubstr(" unfinished\n"));

@@ -12,6 +12,8 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/outcome.h"
+#include "tests/adapters/databases/rollback_matchers.h"
 #include "tests/adapters/databases/servers/two_servers.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/servers/postgres_server.h"
@@ -33,11 +35,11 @@ struct DatabaseApplicationTest : TwoServers {
   }
 
   // Commits in west, which has no trivet_decision.
-  Outcome CommitAlone(const std::string& first = "") {
+  absl::Status CommitAlone(const std::string& first = "") {
     DatabaseTransaction txn(&service.all);
     EXPECT_TRUE(service.west_db->Begin(service.west.get(), &txn).ok());
     service.west.Run(first + "; UPDATE account SET money = money + 1");
-    return txn.Commit().value();
+    return txn.CommitOrError();
   }
 
   // A request starts a round trip unless another one's reply is still unread.
@@ -57,7 +59,7 @@ struct DatabaseApplicationTest : TwoServers {
 
 TEST_F(DatabaseApplicationTest, BeginAllMakesSixRoundTripsInARow) {
   service.west.Run("SET lock_timeout = 200");
-  ASSERT_EQ(service.Move()->reason, "");
+  ASSERT_EQ(service.Move(), absl::OkStatus());
   CountRoundTrips();
   DatabaseTransaction txn(&service.all);
   ASSERT_EQ(BeginBoth(&txn), absl::OkStatus());
@@ -71,7 +73,7 @@ TEST_F(DatabaseApplicationTest, BeginAllMakesSixRoundTripsInARow) {
 }
 
 TEST_F(DatabaseApplicationTest, AServerThatDiesInBeginAllLeavesTheOtherClean) {
-  ASSERT_EQ(service.Move()->reason, "");
+  ASSERT_EQ(service.Move(), absl::OkStatus());
   east.Kill();
   DatabaseTransaction txn(&service.all);
   EXPECT_TRUE(absl::IsUnavailable(BeginBoth(&txn)));
@@ -81,7 +83,7 @@ TEST_F(DatabaseApplicationTest, AServerThatDiesInBeginAllLeavesTheOtherClean) {
 }
 
 TEST_F(DatabaseApplicationTest, BeginOnlyShortensTimeOuts) {
-  ASSERT_EQ(service.Move()->reason, "");
+  ASSERT_EQ(service.Move(), absl::OkStatus());
   const std::string idle = "idle_in_transaction_session_timeout";
   const struct {
     const char* lock;
@@ -121,7 +123,7 @@ CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS
 CREATE CONSTRAINT TRIGGER tell AFTER UPDATE ON account INITIALLY DEFERRED
   FOR EACH ROW EXECUTE FUNCTION tell())sql"),
             "");
-  EXPECT_THAT(app.Move()->reason, HasSubstr("waits 4s."));
+  EXPECT_THAT(app.Move().ToString(), HasSubstr("waits 4s."));
 }
 
 TEST_F(DatabaseApplicationTest, AnAdoptedCommitOnlyShortensTheLockTimeout) {
@@ -145,24 +147,26 @@ CREATE CONSTRAINT TRIGGER tell AFTER UPDATE ON account INITIALLY DEFERRED
       DatabaseTransaction txn(&app.all);
       ASSERT_TRUE(app.east_db->Adopt(app.east.get(), &txn).ok());
       ASSERT_TRUE(app.west_db->Adopt(app.west.get(), &txn).ok());
-      EXPECT_THAT(txn.Commit()->reason, HasSubstr(seen));
+      EXPECT_THAT(txn.CommitOrError().ToString(), HasSubstr(seen));
     }
   }
 }
 
 TEST_F(DatabaseApplicationTest, OneDatabaseCommitsWithoutTheTable) {
-  EXPECT_EQ(CommitAlone().ToStatus(), absl::OkStatus());
-  EXPECT_TRUE(CommitAlone("SELECT 1 / 0").is_refusal);
-  EXPECT_THAT(CommitAlone("ROLLBACK; BEGIN").reason,
+  EXPECT_EQ(CommitAlone(), absl::OkStatus());
+  EXPECT_NE(RefusalOf(CommitAlone("SELECT 1 / 0")), absl::OkStatus());
+  EXPECT_THAT(CommitAlone("ROLLBACK; BEGIN").ToString(),
               HasSubstr("ended before Commit"));
   EXPECT_EQ(MoneyIn(west), 1);
   EXPECT_EQ(service.all.Recover(), absl::OkStatus());
   EXPECT_EQ(service.all.Counters().commits, 1U);
 
   Once("; COMMIT", kAnswered, LoseReply);
-  const Outcome lost = CommitAlone();
-  EXPECT_TRUE(absl::IsUnknown(lost.ToStatus()));
-  EXPECT_TRUE(absl::IsInvalidArgument(service.all.OutcomeOf(lost.id).status()));
+  const absl::Status lost = CommitAlone();
+  EXPECT_TRUE(absl::IsUnknown(lost));
+  const TxnId id = TxnIdOf(lost).value_or(TxnId());
+  EXPECT_NE(id, TxnId());
+  EXPECT_TRUE(absl::IsInvalidArgument(service.all.OutcomeOf(id).status()));
 }
 
 TEST_F(DatabaseApplicationTest, OneDatabaseWithTheTableTellsAnUnknownOutcome) {
@@ -186,7 +190,7 @@ TEST_F(DatabaseApplicationTest, AConnectionThatTrivetHasShutLooksBroken) {
       service.east.Run(sql);
     }
     EXPECT_EQ(PQstatus(service.east.get()), CONNECTION_BAD);
-    EXPECT_TRUE(absl::IsUnavailable(service.Move().status()));
+    EXPECT_TRUE(absl::IsUnavailable(service.Move()));
     PQreset(service.east.get());
   }
 }
@@ -194,7 +198,8 @@ TEST_F(DatabaseApplicationTest, AConnectionThatTrivetHasShutLooksBroken) {
 TEST_F(DatabaseApplicationTest, AFullListOfPreparedBranchesHasARetryCause) {
   for (int i = 0; i < 4; ++i)
     service.west.Run(absl::StrCat("BEGIN; PREPARE TRANSACTION '", i, "'"));
-  EXPECT_EQ(service.Move()->retry_cause, RetryCause::kUnavailable);
+  EXPECT_THAT(service.Move(), HasRolledBack());
+  EXPECT_EQ(service.last_cause, internal::RetryCause::kUnavailable);
 }
 
 TEST_F(DatabaseApplicationTest, AnIdleBranchsErrorNamesTheLimitOfBegin) {
@@ -208,7 +213,7 @@ TEST_F(DatabaseApplicationTest, AnIdleBranchsErrorNamesTheLimitOfBegin) {
     session->Run("SET LOCAL idle_in_transaction_session_timeout = 50");
     Session admin(*server);
     Eventually([&] { return admin.Run(find).empty(); });
-    EXPECT_THAT(txn.Commit()->reason, HasSubstr("Begin limits"));
+    EXPECT_THAT(txn.CommitOrError().ToString(), HasSubstr("Begin limits"));
     PQreset(session->get());
   }
 }
@@ -216,28 +221,28 @@ TEST_F(DatabaseApplicationTest, AnIdleBranchsErrorNamesTheLimitOfBegin) {
 TEST_F(DatabaseApplicationTest, ACommitSurvivesTheLossOfItsPreparedChecks) {
   for (const bool is_inside : {false, true}) {
     Service fresh = New();
-    ASSERT_EQ(fresh.Move()->ToStatus(), absl::OkStatus());
+    ASSERT_EQ(fresh.Move(), absl::OkStatus());
     for (Session* const session : {&fresh.east, &fresh.west}) {
       EXPECT_EQ(session->Run("SELECT count(*) FROM pg_prepared_statements"),
                 "1");
       if (!is_inside) session->Run("DISCARD ALL");
     }
     const std::string sql = is_inside ? "DEALLOCATE ALL" : "";
-    EXPECT_EQ(fresh.Move(sql, sql)->ToStatus(), absl::OkStatus());
-    EXPECT_EQ(fresh.Move()->ToStatus(), absl::OkStatus());
+    EXPECT_EQ(fresh.Move(sql, sql), absl::OkStatus());
+    EXPECT_EQ(fresh.Move(), absl::OkStatus());
   }
   ExpectMoved(6);
 }
 
 TEST_F(DatabaseApplicationTest, AFailedFirstCommitCostsNoPreparedChecks) {
-  EXPECT_FALSE(service.Move("", "SELECT 1 / 0")->ToStatus().ok());
-  EXPECT_EQ(service.Move()->ToStatus(), absl::OkStatus());
+  EXPECT_THAT(service.Move("", "SELECT 1 / 0"), HasRolledBack());
+  EXPECT_EQ(service.Move(), absl::OkStatus());
   EXPECT_EQ(service.west.Run("SELECT count(*) FROM pg_prepared_statements"),
             "1");
 }
 
 TEST_F(DatabaseApplicationTest, TwoObjectsShareASessionsPreparedChecks) {
-  ASSERT_EQ(service.Move()->ToStatus(), absl::OkStatus());
+  ASSERT_EQ(service.Move(), absl::OkStatus());
   Service other = New();
   DatabaseTransaction txn(&other.all);
   ASSERT_EQ(txn.BeginAll({other.east_db->On(service.east.get()),
@@ -249,7 +254,7 @@ TEST_F(DatabaseApplicationTest, TwoObjectsShareASessionsPreparedChecks) {
 TEST_F(DatabaseApplicationTest, BeginAfterSetRoleNamesTheRole) {
   Session(west).Run("GRANT postgres TO app");
   service.west.Run("SET ROLE postgres");
-  const std::string error = service.Move().status().ToString();
+  const std::string error = service.Move().ToString();
   EXPECT_THAT(error, HasSubstr("RESET ROLE"));
   EXPECT_THAT(error, Not(HasSubstr("restored")));
 }
@@ -258,7 +263,7 @@ TEST_F(DatabaseApplicationTest, TheFirstErrorWithoutAStandbyNamesIt) {
   RequireStandby(west);
   west.Kill();
   west.Start();
-  EXPECT_THAT(New(absl::Seconds(3)).Move()->reason,
+  EXPECT_THAT(New(absl::Seconds(3)).Move().ToString(),
               HasSubstr("synchronous standby"));
 }
 

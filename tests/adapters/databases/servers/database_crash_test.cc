@@ -20,12 +20,13 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
-#include "absl/status/statusor.h"
+#include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "src/internal/random.h"
+#include "tests/adapters/databases/rollback_matchers.h"
 #include "tests/adapters/databases/servers/two_servers.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/servers/postgres_server.h"
@@ -39,7 +40,6 @@
 #include "trivet/adapters/databases/resource_database.h"
 #include "trivet/adapters/postgres/postgres_database.h"
 #include "trivet/adapters/sqlite/sqlite_database.h"
-#include "trivet/txn/transaction.h"
 
 int ExampleMain(int argc, char** argv);  // Of examples/09_two_databases.
 
@@ -132,9 +132,7 @@ struct DatabaseCrashTest : TwoServers, ::testing::WithParamInterface<Fault> {
         to.Run("UPDATE account SET money = money + 1");
         db.Run("INSERT INTO moves VALUES (1)");
       }
-      const absl::StatusOr<Outcome> outcome = txn.Commit();
-      return outcome.ok() && outcome->decision == Decision::kCommit ? kCommitted
-                                                                    : kAborted;
+      return txn.CommitOrError().ok() ? kCommitted : kAborted;
     });
   }
   int Recover() {
@@ -252,11 +250,11 @@ TEST_F(DatabaseCrashTest, ConcurrentServicesSurviveRandomKills) {
                     {absl::Milliseconds(10), absl::Milliseconds(5)});
     for (int i = 0; i < 1'000'000; ++i) {
       const std::string id = internal::UniqueId();
-      const auto outcome =
+      const absl::Status status =
           service.Move("", "INSERT INTO moves VALUES ('" + id + "')");
-      if (!outcome.ok() || !outcome->decision.has_value()) break;
+      if (!status.ok() && !IsRollback(status)) break;
       std::ofstream(folder.Sub("reports"), std::ios::app)
-          << id << " " << (outcome->decision == Decision::kCommit) << "\n";
+          << id << " " << status.ok() << "\n";
     }
     ExitChild(0);
   };

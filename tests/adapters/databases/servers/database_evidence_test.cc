@@ -96,15 +96,19 @@ struct DatabaseEvidenceTest : TwoServers {
     Once("COMMIT PREPARED", kBefore, [&](PGconn*) {
       gid = Session(west).Run("SELECT gid FROM pg_prepared_xacts");
     });
-    const Outcome outcome = New().Move().value();
-    EXPECT_EQ(outcome.decision, Decision::kCommit);
+    TxnId id;
+    {
+      Service service = New();
+      EXPECT_EQ(service.Move(), absl::OkStatus());
+      id = service.last_id;
+    }
     EXPECT_EQ(Session(west).Run("UPDATE account SET money = 0"), "");
     EXPECT_EQ(
         Session(UrlOf(west.port()))
             .Run("BEGIN; UPDATE account SET money = 1; PREPARE TRANSACTION '" +
                  gid + "'"),
         "");
-    return outcome.id;
+    return id;
   }
 
   PostgresServer standby{{"max_prepared_transactions=4"}};
@@ -317,7 +321,7 @@ TEST_F(DatabaseEvidenceTest, DecisionsThatRecoveryPutsOffAreShown) {
 
 TEST_F(DatabaseEvidenceTest, AForgottenDecisionIsDeletedAfterAMinute) {
   ASSERT_EQ(Session(east).Run("DROP TRIGGER forget ON trivet_decision"), "");
-  ASSERT_EQ(New().Move()->decision, Decision::kCommit);
+  ASSERT_EQ(New().Move(), absl::OkStatus());
   Service service = New();
   for (const char* const rows : {"1", "0"}) {
     EXPECT_EQ(service.all.Recover(), absl::OkStatus());
@@ -337,7 +341,7 @@ TEST_F(DatabaseEvidenceTest, AFrozenDatabaseFinishesItsBranchesAndBeginsNone) {
   Service service = New();
   EXPECT_THAT(service.all.Recover().ToString(), HasSubstr("is read-only"));
   ExpectMoved(1);
-  EXPECT_THAT(service.Move().status().ToString(), HasSubstr("is read-only"));
+  EXPECT_THAT(service.Move().ToString(), HasSubstr("is read-only"));
   ASSERT_EQ(admin.Run(std::string(kAlter) + "off"), "");
   EXPECT_EQ(service.all.Recover(), absl::OkStatus());
 }

@@ -165,18 +165,18 @@ struct RestorePointTest : TwoServers {
 
 TEST_F(RestorePointTest, ATransactionThatWasDecidedBeforeItCommits) {
   Once("COMMIT PREPARED", kBefore, [&](PGconn*) { MakeRestorePoint([] {}); });
-  EXPECT_EQ(New().Move()->reason, "");
+  EXPECT_EQ(New().Move(), absl::OkStatus());
   ExpectRestored(1);
 }
 
 // Without the lock, only west would have this one.
 TEST_F(RestorePointTest, ATransactionBetweenTwoServersAborts) {
   Service service = New();
-  ASSERT_EQ(service.Move()->reason, "");
+  ASSERT_EQ(service.Move(), absl::OkStatus());
   std::future<void> second;
   MakeRestorePoint([&] {
     second = std::async(std::launch::async, [&] {
-      EXPECT_EQ(service.Move("SET LOCAL lock_timeout = 0")->reason, "");
+      EXPECT_EQ(service.Move("SET LOCAL lock_timeout = 0"), absl::OkStatus());
     });
     Eventually([&] {
       return Session(east).Run("SELECT 1 FROM pg_locks WHERE NOT granted") ==
@@ -193,11 +193,11 @@ TEST_F(RestorePointTest, ItsLockDoesNotMoveTheCommitPoint) {
   ASSERT_EQ(Session(west).Run(Step("Create `trivet_decision`")), "");
   Service service = New();
   MakeRestorePoint([&] {
-    EXPECT_EQ(service.Move().status().code(), absl::StatusCode::kUnavailable);
+    EXPECT_EQ(service.Move().code(), absl::StatusCode::kUnavailable);
   });
   ExpectMoved(0);
-  EXPECT_THAT(service.Move()->id.coordinator,
-              StartsWith(service.east_db->id()));
+  EXPECT_EQ(service.Move(), absl::OkStatus());
+  EXPECT_THAT(service.last_id.coordinator, StartsWith(service.east_db->id()));
 }
 
 }  // namespace

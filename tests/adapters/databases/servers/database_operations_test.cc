@@ -15,6 +15,8 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/outcome.h"
+#include "tests/adapters/databases/rollback_matchers.h"
 #include "tests/adapters/databases/servers/two_servers.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/servers/pgbouncer.h"
@@ -53,8 +55,8 @@ struct DatabaseOperationsTest : TwoServers {
   }
 
   // Moves while an administrator cancels each wait for a standby of `server`.
-  static Outcome MoveWithCancels(Service* service,
-                                 const PostgresServer& server) {
+  static absl::Status MoveWithCancels(Service* service,
+                                      const PostgresServer& server) {
     std::atomic<bool> done{false};
     std::thread administrator([&] {
       Session session(server);
@@ -65,10 +67,10 @@ struct DatabaseOperationsTest : TwoServers {
         return done.load();
       });
     });
-    Outcome outcome = service->Move().value();
+    absl::Status status = service->Move();
     done = true;
     administrator.join();
-    return outcome;
+    return status;
   }
 
   // Runs `body` in a deferred trigger for each change of an account.
@@ -91,13 +93,13 @@ struct DatabaseOperationsTest : TwoServers {
 TEST_F(DatabaseOperationsTest, ACancelledWaitForTheDecisionIsUnknown) {
   LoseStandby(&east);
   Service service = New();
-  const Outcome outcome = MoveWithCancels(&service, east);
-  EXPECT_EQ(outcome.decision, std::nullopt);
-  EXPECT_THAT(outcome.reason, HasSubstr("standby was cancelled"));
+  const absl::Status unknown = MoveWithCancels(&service, east);
+  EXPECT_TRUE(absl::IsUnknown(unknown)) << unknown;
+  EXPECT_THAT(unknown.ToString(), HasSubstr("standby was cancelled"));
   EXPECT_EQ(PreparedIn(west), 1);
   Session(east).Run("ALTER SYSTEM RESET synchronous_standby_names");
   Session(east).Run("SELECT pg_reload_conf()");
-  EXPECT_EQ(service.all.OutcomeOf(outcome.id).value(), Decision::kCommit);
+  EXPECT_EQ(service.all.OutcomeOf(service.last_id).value(), Decision::kCommit);
   EXPECT_EQ(service.all.Recover(), absl::OkStatus());
   ExpectMoved(1);
 }
@@ -106,7 +108,7 @@ TEST_F(DatabaseOperationsTest, ACancelIsNoticedWhereWarningsDoNotArrive) {
   LoseStandby(&east);
   Service quiet = New();
   quiet.east.Run("SET client_min_messages = error");
-  EXPECT_EQ(MoveWithCancels(&quiet, east).decision, std::nullopt);
+  EXPECT_TRUE(absl::IsUnknown(MoveWithCancels(&quiet, east)));
   Session admin(west);  // Frees the row for the second transaction.
   admin.Run(admin.Run(
       "SELECT format('COMMIT PREPARED %L', gid) FROM pg_prepared_xacts"));
@@ -117,7 +119,7 @@ TEST_F(DatabaseOperationsTest, ACancelIsNoticedWhereWarningsDoNotArrive) {
       wrapped.east.get(),
       [](void* count, const PGresult*) { ++*static_cast<int*>(count); },
       &notices);
-  EXPECT_EQ(MoveWithCancels(&wrapped, east).decision, std::nullopt);
+  EXPECT_TRUE(absl::IsUnknown(MoveWithCancels(&wrapped, east)));
   EXPECT_EQ(notices, 1);
 }
 
@@ -126,9 +128,8 @@ TEST_F(DatabaseOperationsTest, ACancelledWaitForAPrepareAborts) {
   for (const char* const level : {"warning", "error"}) {
     Service service = New();
     service.west.Run(absl::StrCat("SET client_min_messages = ", level));
-    const Outcome outcome = MoveWithCancels(&service, west);
-    EXPECT_EQ(outcome.decision, Decision::kAbort);
-    EXPECT_EQ(outcome.retry_cause, RetryCause::kUnavailable);
+    EXPECT_THAT(MoveWithCancels(&service, west), HasRolledBack());
+    EXPECT_EQ(service.last_cause, internal::RetryCause::kUnavailable);
   }
   ExpectMoved(0);
 }
@@ -148,7 +149,7 @@ TEST_F(DatabaseOperationsTest, RetriesWithoutAStandbyDoNotUseUpTheConnections) {
     DatabaseTransaction txn(&service.all);
     if (service.west_db->Begin(service.west.get(), &txn).ok())
       service.west.Run("INSERT INTO notes VALUES (1)");
-    txn.Commit().IgnoreError();
+    txn.CommitOrError().IgnoreError();
   }
   EXPECT_LE(std::stoi(Session(west).Run("SELECT count(*) FROM pg_stat_activity "
                                         "WHERE wait_event = 'SyncRep'")),
@@ -162,13 +163,12 @@ TEST_F(DatabaseOperationsTest, SetLocalRoleLeavesNothingPrepared) {
       "CREATE ROLE tenant; GRANT tenant TO app; GRANT ALL ON account TO "
       "tenant");
   Service service = New();
-  EXPECT_THAT(service.Move("", "SET LOCAL ROLE tenant")->reason,
+  EXPECT_THAT(service.Move("", "SET LOCAL ROLE tenant").ToString(),
               HasSubstr("RESET ROLE"));
   ExpectMoved(0);
   EXPECT_EQ(
-      service.Move("", "SET LOCAL ROLE tenant; TABLE account; RESET ROLE")
-          ->decision,
-      Decision::kCommit);
+      service.Move("", "SET LOCAL ROLE tenant; TABLE account; RESET ROLE"),
+      absl::OkStatus());
 }
 
 TEST_F(DatabaseOperationsTest,
@@ -233,8 +233,7 @@ TEST_F(DatabaseOperationsTest, RetriesDoNotStarveRecoveryOfSqlitesLock) {
       const std::string error = session.Run(
           "SET LOCAL lock_timeout = 2500; UPDATE account SET money = money + "
           "1");
-      if (error.empty() && txn.Commit()->decision == Decision::kCommit)
-        return true;
+      if (error.empty() && txn.CommitOrError().ok()) return true;
     }
     return false;
   };
@@ -260,7 +259,7 @@ TEST_F(DatabaseOperationsTest, AnUnfitTableFailsTheFirstCommitWithTheCause) {
         "");
     Service service = New();
     EXPECT_FALSE(service.all.Recover().ok()) << change;
-    const absl::Status error = service.Move().status();
+    const absl::Status error = service.Move();
     EXPECT_TRUE(absl::IsFailedPrecondition(error)) << change;
     return error.ToString();
   };
@@ -294,8 +293,7 @@ TEST_F(DatabaseOperationsTest, AnUnfitTableFailsTheFirstCommitWithTheCause) {
 
 TEST_F(DatabaseOperationsTest, TheFirstBranchWithATableDecides) {
   Service reversed(west.port(), east.port());  // Only east has the table.
-  for (int i = 0; i < 2; ++i)
-    EXPECT_EQ(reversed.Move()->decision, Decision::kCommit);
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(reversed.Move(), absl::OkStatus());
   ExpectMoved(-2);
 }
 
@@ -307,19 +305,19 @@ TEST_F(DatabaseOperationsTest, TheFirstBranchMayBeReadOnly) {
     EXPECT_TRUE(service.west_db->Begin(service.west.get(), &txn).ok());
     service.east.Run(in_east);
     service.west.Run("UPDATE account SET money = money + 1");
-    return txn.Commit().value();
+    return txn.CommitOrError();
   };
   const char* const read = "SET TRANSACTION READ ONLY; TABLE account";
-  EXPECT_EQ(commit_after(read).decision, Decision::kCommit);
+  EXPECT_EQ(commit_after(read), absl::OkStatus());
   EXPECT_EQ(Session(east).Run("SELECT count(parts) FROM trivet_decision"), "1");
   EXPECT_THAT(
-      commit_after("DELETE FROM account; SET TRANSACTION READ ONLY").reason,
+      commit_after("DELETE FROM account; SET TRANSACTION READ ONLY").ToString(),
       HasSubstr("after it had written"));
-  EXPECT_THAT(commit_after("COMMIT; BEGIN READ ONLY").reason,
+  EXPECT_THAT(commit_after("COMMIT; BEGIN READ ONLY").ToString(),
               HasSubstr("ended before"));
   Once(kDecision, kBefore,
        [&](PGconn*) { EXPECT_TRUE(New().all.Recover().ok()); });
-  EXPECT_THAT(commit_after(read).reason, HasSubstr("recovery aborted it"));
+  EXPECT_THAT(commit_after(read).ToString(), HasSubstr("recovery aborted it"));
   EXPECT_EQ(MoneyIn(east), 0);
   EXPECT_EQ(MoneyIn(west), 1);
 }
@@ -334,7 +332,7 @@ TEST_F(DatabaseOperationsTest, TheOwnerOfACopyCanGiveItANewId) {
   Session(UrlOf(west.port()))
       .Run("COMMENT ON DATABASE postgres IS 'Orders, trivet.name=west'");
   EXPECT_EQ(New().east_db->id(), id);
-  EXPECT_EQ(New().Move()->decision, Decision::kCommit);
+  EXPECT_EQ(New().Move(), absl::OkStatus());
 }
 
 // --- Callers -----------------------------------------------------------------
@@ -363,7 +361,7 @@ TEST_F(DatabaseOperationsTest, StartsWhileADatabaseIsDown) {
   DatabaseTransaction txn(&all);
   EXPECT_EQ(east_db->Begin(from.get(), &txn), absl::OkStatus());
   EXPECT_EQ(west_db->Begin(to.get(), &txn), absl::OkStatus());
-  EXPECT_EQ(txn.Commit()->decision, Decision::kCommit);
+  EXPECT_EQ(txn.CommitOrError(), absl::OkStatus());
   EXPECT_EQ(all.Recover(), absl::OkStatus());
   ExpectMoved(1);
 }
@@ -378,11 +376,10 @@ TEST_F(DatabaseOperationsTest, ASerializationFailureHasARetryCause) {
   });
   const char* const skew =
       "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; TABLE notes";
-  EXPECT_EQ(service.Move("", skew)->retry_cause,
-            RetryCause::kSerializationFailure);
-  const Outcome again = service.Move("", skew).value();
-  EXPECT_EQ(again.decision, Decision::kCommit);
-  EXPECT_EQ(again.retry_cause, RetryCause::kNone);
+  EXPECT_TRUE(absl::IsAborted(service.Move("", skew)));
+  EXPECT_EQ(service.last_cause, internal::RetryCause::kSerializationFailure);
+  EXPECT_EQ(service.Move("", skew), absl::OkStatus());
+  EXPECT_EQ(service.last_cause, internal::RetryCause::kNone);
 }
 
 TEST_F(DatabaseOperationsTest, OnlyConflictsInDeferredChecksHaveARetryCause) {
@@ -390,27 +387,28 @@ TEST_F(DatabaseOperationsTest, OnlyConflictsInDeferredChecksHaveARetryCause) {
   for (const PostgresServer* const server : {&east, &west}) {
     const auto cause_of = [&](const char* check) {
       CheckAtCommit(*server, check);
-      return service.Move()->retry_cause;
+      EXPECT_THAT(service.Move(), HasRolledBack());
+      return service.last_cause;
     };
     Session holder(*server);
     holder.Run("SELECT pg_advisory_lock(1)");
     EXPECT_EQ(
         cause_of("SET LOCAL lock_timeout = 1; PERFORM pg_advisory_lock(1)"),
-        RetryCause::kLockTimeout);
-    EXPECT_EQ(cause_of("RAISE deadlock_detected"), RetryCause::kDeadlock);
-    EXPECT_EQ(cause_of("RAISE unique_violation"), RetryCause::kNone);
+        internal::RetryCause::kLockTimeout);
+    EXPECT_EQ(cause_of("RAISE deadlock_detected"),
+              internal::RetryCause::kDeadlock);
+    EXPECT_EQ(cause_of("RAISE unique_violation"), internal::RetryCause::kNone);
     CheckAtCommit(*server, "RAISE WARNING 'not about a standby'");
   }
-  EXPECT_EQ(service.Move()->reason, "");
+  EXPECT_EQ(service.Move(), absl::OkStatus());
   ExpectMoved(1);
 }
 
 TEST_F(DatabaseOperationsTest, SlowDeferredChecksCanRunBeforeCommit) {
   CheckAtCommit(west, "PERFORM pg_sleep(1.5)");
-  EXPECT_EQ(
-      New(absl::Seconds(1)).Move("", "SET CONSTRAINTS ALL IMMEDIATE")->decision,
-      Decision::kCommit);
-  EXPECT_THAT(New(absl::Seconds(1)).Move()->reason,
+  EXPECT_EQ(New(absl::Seconds(1)).Move("", "SET CONSTRAINTS ALL IMMEDIATE"),
+            absl::OkStatus());
+  EXPECT_THAT(New(absl::Seconds(1)).Move().ToString(),
               HasSubstr("SET CONSTRAINTS"));
 }
 
@@ -422,9 +420,9 @@ TEST_F(DatabaseOperationsTest, AdoptKeepsAnIsolationLevelThatWasSetFirst) {
     EXPECT_EQ(service.east_db->Adopt(service.east.get(), &txn),
               absl::OkStatus());
     EXPECT_EQ(service.east.Run("SHOW transaction_isolation"), "serializable");
-    EXPECT_EQ(txn.Commit()->decision, Decision::kCommit);
+    EXPECT_EQ(txn.CommitOrError(), absl::OkStatus());
   }
-  EXPECT_THAT(service.Move("", "RESET ALL")->reason, HasSubstr("RESET ALL"));
+  EXPECT_THAT(service.Move("", "RESET ALL").ToString(), HasSubstr("RESET ALL"));
 }
 
 }  // namespace

@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/adapters/databases/rollback_matchers.h"
 #include "tests/adapters/databases/servers/two_servers.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/servers/postgres_server.h"
@@ -76,8 +77,7 @@ TEST_F(DatabaseRecoveryTest, AnAbortSurvivesASynchronousFailOver) {
     standby.Kill();
     PQclear(PQexec(connection, "SET synchronous_commit = local"));
   });
-  EXPECT_EQ(New().Move("INSERT INTO once VALUES (1), (1)")->decision,
-            Decision::kAbort);
+  EXPECT_THAT(New().Move("INSERT INTO once VALUES (1), (1)"), HasRolledBack());
   FailOver();
   Pass("31 days");
   ASSERT_EQ(PreparedIn(standby), 1);
@@ -160,11 +160,10 @@ TEST_F(DatabaseRecoveryTest, AClockThatIsAheadAfterARestartRaisesNoDoubt) {
 }
 
 TEST_F(DatabaseRecoveryTest, ALaggingFailOverIsReportedUntilItIsGivenUp) {
-  ASSERT_EQ(New().Move()->decision, Decision::kCommit);
+  ASSERT_EQ(New().Move(), absl::OkStatus());
   standby.Follow(&west);
   standby.Kill();
-  for (int i = 0; i < 5; ++i)
-    ASSERT_EQ(New().Move()->decision, Decision::kCommit);
+  for (int i = 0; i < 5; ++i) ASSERT_EQ(New().Move(), absl::OkStatus());
   FailOver();
   EXPECT_TRUE(absl::IsDataLoss(OnStandby().all.Recover()));
   Pass("50 days");
@@ -189,7 +188,7 @@ TEST_F(DatabaseRecoveryTest, ADecisionLastsItsMinuteWhenSummerTimeBegins) {
   Service service = New();
   ASSERT_EQ(service.east.Run("SELECT now() - (now() - interval '1 day')"),
             "23:00:00");
-  ASSERT_EQ(New().Move()->decision, Decision::kCommit);
+  ASSERT_EQ(New().Move(), absl::OkStatus());
   EXPECT_EQ(service.all.Recover(), absl::OkStatus());
   EXPECT_EQ(InEast("SELECT count(parts) FROM trivet_decision"), "1");
 }
@@ -205,7 +204,7 @@ TEST_F(DatabaseRecoveryTest, RecoveryDoesNotConflictWithASerializableJob) {
                   {absl::InfiniteDuration(), absl::Hours(1)});
     EXPECT_EQ(other.all.Recover(), absl::OkStatus());
   });
-  EXPECT_EQ(New().Move("TABLE rate")->ToStatus(), absl::OkStatus());
+  EXPECT_EQ(New().Move("TABLE rate"), absl::OkStatus());
 }
 
 TEST_F(DatabaseRecoveryTest, ABranchNeedsNoRightsOnAnotherServicesTable) {

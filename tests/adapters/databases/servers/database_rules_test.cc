@@ -6,7 +6,6 @@
 #include <signal.h>
 
 #include <array>
-#include <optional>
 #include <string>
 #include <thread>
 
@@ -14,6 +13,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/adapters/databases/rollback_matchers.h"
 #include "tests/adapters/databases/servers/two_servers.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/servers/pgbouncer.h"
@@ -37,7 +37,7 @@ struct DatabaseRulesTest : TwoServers {
 TEST_F(DatabaseRulesTest, RecoveryFencesTheCommitBeforeItRollsBack) {
   Once(kDecision, kBefore,
        [&](PGconn*) { EXPECT_TRUE(New().all.Recover().ok()); });
-  EXPECT_THAT(service.Move()->reason, HasSubstr("recovery aborted it"));
+  EXPECT_THAT(service.Move().ToString(), HasSubstr("recovery aborted it"));
   ExpectMoved(0);
 }
 
@@ -46,30 +46,30 @@ TEST_F(DatabaseRulesTest, RecoveryLeavesYoungBranchesAlone) {
                   {absl::InfiniteDuration(), absl::Hours(1)});
   Once(kDecision, kBefore,
        [&](PGconn*) { EXPECT_TRUE(patient.all.Recover().ok()); });
-  EXPECT_EQ(service.Move()->decision, Decision::kCommit);
+  EXPECT_EQ(service.Move(), absl::OkStatus());
 }
 
 TEST_F(DatabaseRulesTest, TheRowDecidesEvenIfTheXidIsAssignedAgain) {
   // A first commit stores its span, and so makes its own xid durable.
-  ASSERT_EQ(service.Move()->decision, Decision::kCommit);
+  ASSERT_EQ(service.Move(), absl::OkStatus());
   Once(kDecision, kBefore, [&](PGconn*) { east.Kill(); });
-  const Outcome outcome = service.Move().value();
-  EXPECT_EQ(outcome.decision, std::nullopt);
+  EXPECT_TRUE(absl::IsUnknown(service.Move()));
+  const TxnId id = service.last_id;
   EXPECT_FALSE(service.all.Recover().ok());
-  EXPECT_THAT(service.all.Stuck(), ElementsAre(outcome.id.ToString()));
+  EXPECT_THAT(service.all.Stuck(), ElementsAre(id.ToString()));
   EXPECT_EQ(Session(west).Run("SELECT gid FROM pg_prepared_xacts"),
-            "trivet:5:" + outcome.id.ToString());
+            "trivet:5:" + id.ToString());
   east.Start();
   for (int i = 0; i < 5; ++i)
     Session(east).Run("UPDATE account SET money = money");
   EXPECT_TRUE(service.all.Recover().ok());
-  EXPECT_EQ(service.all.OutcomeOf(outcome.id).value(), Decision::kAbort);
+  EXPECT_EQ(service.all.OutcomeOf(id).value(), Decision::kAbort);
   ExpectMoved(1);
 }
 
 TEST_F(DatabaseRulesTest, TheRowStaysUntilEveryBranchHasCommitted) {
   Once("COMMIT PREPARED", kBefore, [&](PGconn*) { west.Kill(); });
-  EXPECT_EQ(service.Move()->decision, Decision::kCommit);
+  EXPECT_EQ(service.Move(), absl::OkStatus());
   EXPECT_FALSE(service.all.Recover().ok());
   EXPECT_EQ(Session(east).Run(
                 "SELECT count(*) FROM trivet_decision WHERE finished IS NULL"),
@@ -84,7 +84,7 @@ TEST_F(DatabaseRulesTest, ALostReplyIsSettledEvenAfterRecovery) {
     LoseReply(connection);
     EXPECT_TRUE(New().all.Recover().ok());
   });
-  EXPECT_EQ(service.Move()->decision, Decision::kCommit);
+  EXPECT_EQ(service.Move(), absl::OkStatus());
   ExpectMoved(1);
 }
 
@@ -111,7 +111,7 @@ TEST_F(DatabaseRulesTest, AReportedCommitSurvivesAsynchronousSettings) {
           "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'")),
       SIGSTOP);
   service.east.Run("SET synchronous_commit = off");
-  EXPECT_EQ(service.Move()->decision, Decision::kCommit);
+  EXPECT_EQ(service.Move(), absl::OkStatus());
   EXPECT_EQ(service.east.Run("SHOW synchronous_commit"), "off");
   east.Kill();
   east.Start();
@@ -124,7 +124,7 @@ TEST_F(DatabaseRulesTest, AManualRollbackIsReportedAsLost) {
     admin.Run(admin.Run(
         "SELECT format('ROLLBACK PREPARED %L', gid) FROM pg_prepared_xacts"));
   });
-  EXPECT_THAT(service.Move()->reason, HasSubstr("is aborted"));
+  EXPECT_THAT(service.Move().ToString(), HasSubstr("is aborted"));
   service.all.Recover().IgnoreError();
   EXPECT_TRUE(absl::IsDataLoss(service.all.Recover()));
   ASSERT_EQ(service.all.Lost().size(), 1U);
@@ -133,20 +133,19 @@ TEST_F(DatabaseRulesTest, AManualRollbackIsReportedAsLost) {
 
 TEST_F(DatabaseRulesTest, AHelpersCommitIsNoticed) {
   for (const char* const helper : {"COMMIT; BEGIN", "ROLLBACK; SELECT 1/0"}) {
-    EXPECT_THAT(service.Move(helper, "")->reason,
+    EXPECT_THAT(service.Move(helper, "").ToString(),
                 HasSubstr("ended before Commit"));
-    EXPECT_THAT(service.Move("", helper)->reason,
+    EXPECT_THAT(service.Move("", helper).ToString(),
                 HasSubstr("ended before Commit"));
   }
   ExpectMoved(0);
 }
 
 TEST_F(DatabaseRulesTest, AFailedStatementAborts) {
-  EXPECT_EQ(service.Move("SELECT 1/0", "")->decision, Decision::kAbort);
-  EXPECT_EQ(service.Move("", "SELECT 1/0")->decision, Decision::kAbort);
-  EXPECT_EQ(
-      service.Move("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")->decision,
-      Decision::kCommit);
+  EXPECT_THAT(service.Move("SELECT 1/0", ""), HasRolledBack());
+  EXPECT_THAT(service.Move("", "SELECT 1/0"), HasRolledBack());
+  EXPECT_EQ(service.Move("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE"),
+            absl::OkStatus());
   ExpectMoved(1);
 }
 
@@ -155,7 +154,7 @@ TEST_F(DatabaseRulesTest, AMissingStandbyDoesNotBlockForEver) {
   west.Kill();
   west.Start();
   Service hasty = New(absl::Seconds(3));
-  EXPECT_THAT(hasty.Move()->reason, HasSubstr("no answer for 3s"));
+  EXPECT_THAT(hasty.Move().ToString(), HasSubstr("no answer for 3s"));
   EXPECT_EQ(PQstatus(hasty.west.get()), CONNECTION_BAD);
   EXPECT_EQ(MoneyIn(east), 0);
 }
@@ -172,14 +171,15 @@ TEST_F(DatabaseRulesTest, APromotedStandbyFinishesTheCommit) {
     return Session(east).Run("SELECT sync_state FROM pg_stat_replication") ==
            "sync";
   });
-  const Outcome outcome = New().Move().value();
-  EXPECT_EQ(outcome.decision, std::nullopt);
+  const absl::Status unknown = New().Move();
+  EXPECT_TRUE(absl::IsUnknown(unknown)) << unknown;
+  const TxnId id = TxnIdOf(unknown).value_or(TxnId());
   EXPECT_FALSE(
       PostgresDatabase::Open({UrlOf(standby.port())}).ok());  // It may lag.
   EXPECT_EQ(Session(standby).Run("SELECT pg_promote()"), "t");
   Service next(standby.port(), west.port());
   EXPECT_TRUE(next.all.Recover().ok());
-  EXPECT_EQ(next.all.OutcomeOf(outcome.id).value(), Decision::kCommit);
+  EXPECT_EQ(next.all.OutcomeOf(id).value(), Decision::kCommit);
   EXPECT_EQ(MoneyIn(standby), -1);
   EXPECT_EQ(MoneyIn(west), 1);
 }
@@ -191,10 +191,8 @@ TEST_F(DatabaseRulesTest, TheRowStaysUntilTheBranchesStandbyHasTheCommit) {
   standby.Follow(&west);
   Once("COMMIT PREPARED", kBefore, [&](PGconn*) { standby.Kill(); });
   // SET LOCAL does not reach COMMIT PREPARED.
-  EXPECT_EQ(New(absl::Seconds(3))
-                .Move("", "SET LOCAL synchronous_commit = on")
-                ->decision,
-            Decision::kCommit);
+  EXPECT_EQ(New(absl::Seconds(3)).Move("", "SET LOCAL synchronous_commit = on"),
+            absl::OkStatus());
   west.Kill();
   standby.Start();
   Session(standby).Run("SELECT pg_promote()");
@@ -215,7 +213,7 @@ TEST_F(DatabaseRulesTest, ForeignBranchesStayAndCanUseUpTheSlots) {
   EXPECT_THAT(service.all.Stuck(),
               ElementsAre("pg.1.2#x/0.1", service.east_db->id() + "#x/0.1"));
   EXPECT_EQ(PreparedIn(west), 4);
-  EXPECT_THAT(service.Move()->reason, HasSubstr("53200"));
+  EXPECT_THAT(service.Move().ToString(), HasSubstr("53200"));
   EXPECT_EQ(MoneyIn(east), 0);
 }
 
@@ -223,11 +221,11 @@ TEST_F(DatabaseRulesTest, OnlyTheCommitPointMayUseSessionState) {
   for (const char* const sql :
        {"CREATE TEMP TABLE t (x int)", "LISTEN x", "NOTIFY x",
         "DECLARE c CURSOR WITH HOLD FOR SELECT 1"}) {
-    EXPECT_THAT(service.Move("", sql)->reason, HasSubstr("cannot PREPARE"));
-    EXPECT_EQ(service.Move(sql, "")->decision, Decision::kCommit);
+    EXPECT_THAT(service.Move("", sql).ToString(), HasSubstr("cannot PREPARE"));
+    EXPECT_EQ(service.Move(sql, ""), absl::OkStatus());
   }
   Session(west).Run("GRANT postgres TO app");
-  EXPECT_THAT(service.Move("", "SET ROLE postgres")->reason,
+  EXPECT_THAT(service.Move("", "SET ROLE postgres").ToString(),
               HasSubstr("role is not \"app\""));
   ExpectMoved(4);
 }
@@ -248,7 +246,7 @@ TEST_F(DatabaseRulesTest, RefusesUnfitConnections) {
   DatabaseTransaction txn(&service.all);
   EXPECT_TRUE(service.east_db->Adopt(service.east.get(), &txn).ok());
   EXPECT_TRUE(service.west_db->Adopt(service.west.get(), &txn).ok());
-  EXPECT_EQ(txn.Commit()->decision, Decision::kCommit);
+  EXPECT_EQ(txn.CommitOrError(), absl::OkStatus());
   ExpectMoved(7);
 }
 
@@ -257,11 +255,12 @@ TEST_F(DatabaseRulesTest, AServerThatCannotPrepareDecidesAndNeedsTheTable) {
   Session(plain).Run(
       "CREATE ROLE app LOGIN SUPERUSER; CREATE TABLE account (money int)");
   Service mixed(east.port(), plain.port());
-  const absl::Status error = mixed.Move().status();
+  const absl::Status error = mixed.Move();
   ASSERT_TRUE(absl::IsFailedPrecondition(error));
   const std::string message(error.message());
   EXPECT_EQ(mixed.west.Run(message.substr(message.find("CREATE TABLE"))), "");
-  EXPECT_THAT(mixed.Move()->id.coordinator,
+  EXPECT_EQ(mixed.Move(), absl::OkStatus());
+  EXPECT_THAT(mixed.last_id.coordinator,
               HasSubstr(mixed.west_db->id() + "-public#"));
   EXPECT_EQ(MoneyIn(east), -1);
 }
@@ -269,7 +268,7 @@ TEST_F(DatabaseRulesTest, AServerThatCannotPrepareDecidesAndNeedsTheTable) {
 TEST_F(DatabaseRulesTest, ADeadlockAcrossDatabasesEnds) {
   Session rival(west);  // Holds west and would wait for east next.
   rival.Run("BEGIN; UPDATE account SET money = money");
-  EXPECT_EQ(service.Move()->decision, Decision::kAbort);
+  EXPECT_THAT(service.Move(), HasRolledBack());
   EXPECT_EQ(Session(east).Run("SELECT money FROM account FOR UPDATE NOWAIT"),
             "0");
 }
@@ -288,8 +287,7 @@ TEST_F(DatabaseRulesTest, WorksBehindAPooler) {
   for (std::thread& client : clients) {
     client = std::thread([&] {
       Service pooled(east_pool.port(), west_pool.port());
-      for (int i = 0; i < 25; ++i)
-        EXPECT_EQ(pooled.Move()->decision, Decision::kCommit);
+      for (int i = 0; i < 25; ++i) EXPECT_EQ(pooled.Move(), absl::OkStatus());
     });
   }
   for (std::thread& client : clients) client.join();
@@ -307,8 +305,7 @@ TEST_F(DatabaseRulesTest, ForcesThreeWrites) {
     return sum;
   };
   const int before = writes();
-  for (int i = 0; i < 200; ++i)
-    ASSERT_EQ(service.Move()->decision, Decision::kCommit);
+  for (int i = 0; i < 200; ++i) ASSERT_EQ(service.Move(), absl::OkStatus());
   EXPECT_NEAR((writes() - before) / 200.0, 3, 0.4);
 }
 

@@ -70,7 +70,8 @@ TEST_F(DatabaseRunbookTest, FindsTheCommitThatAFailOverHasLost) {
   standby.Follow(&west);
   standby.Kill();
   Service service = New();
-  const std::string id = service.Move()->id.ToString();
+  ASSERT_EQ(service.Move(), absl::OkStatus());
+  const std::string id = service.last_id.ToString();
   ASSERT_EQ(service.all.Recover(), absl::OkStatus());
   west.Kill();
   standby.Start();

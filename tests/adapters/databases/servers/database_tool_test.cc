@@ -15,6 +15,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/cli/txn/txn_command.h"
+#include "tests/adapters/databases/rollback_matchers.h"
 #include "tests/adapters/databases/servers/two_servers.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/cli/txn/txn_tool.h"
@@ -45,8 +46,8 @@ struct DatabaseToolTest : TwoServers {
   }
 
   // Runs `act` with the transaction's id before the statement `step`.
-  Outcome MoveWith(const char* step,
-                   const std::function<void(const std::string&)>& act) {
+  absl::Status MoveWith(const char* step,
+                        const std::function<void(const std::string&)>& act) {
     Service service(east.port(), west.port());
     int calls = 0;
     SetStatementHook([&](PGconn*, const std::string& sql, int) {
@@ -56,11 +57,11 @@ struct DatabaseToolTest : TwoServers {
       act(list.substr(0, list.find('\n')));
       EXPECT_EQ(PreparedIn(west), 0);
     });
-    Outcome outcome = service.Move().value();
+    absl::Status status = service.Move();
     SetStatementHook(nullptr);
     EXPECT_GT(calls, 0);
     EXPECT_EQ(MoneyIn(east) + MoneyIn(west), total);
-    return outcome;
+    return status;
   }
 
   const std::vector<std::string> both = {Source(east), Source(west)};
@@ -68,25 +69,25 @@ struct DatabaseToolTest : TwoServers {
 };
 
 TEST_F(DatabaseToolTest, AnAbortAlsoStopsTheCommitPoint) {
-  const Outcome outcome = MoveWith(kDecision, [&](const std::string& id) {
+  const absl::Status status = MoveWith(kDecision, [&](const std::string& id) {
     EXPECT_THAT(TxnTool({both, id, Decision::kCommit}, "commit"),
                 HasSubstr("recorded no commit"));
     EXPECT_THAT(TxnTool({both, id, Decision::kAbort}, "abort"),
                 HasSubstr("resolved: abort"));
     EXPECT_THAT(TxnTool({both, id}), HasSubstr("aborted"));
   });
-  EXPECT_EQ(outcome.decision, Decision::kAbort);
+  EXPECT_THAT(status, HasRolledBack());
 }
 
 TEST_F(DatabaseToolTest, ACommitCannotBeAborted) {
-  const Outcome outcome =
+  const absl::Status status =
       MoveWith("COMMIT PREPARED", [&](const std::string& id) {
         EXPECT_THAT(TxnTool({both, id, Decision::kAbort}, "abort"),
                     HasSubstr("the recorded decision is commit"));
         EXPECT_THAT(TxnTool({{Source(west)}, id, Decision::kCommit}, "commit"),
                     HasSubstr("resolved: commit"));
       });
-  EXPECT_EQ(outcome.decision, Decision::kCommit);
+  EXPECT_EQ(status, absl::OkStatus());
 }
 
 TEST_F(DatabaseToolTest, ShowsTheCommittedBranchOfAnUnfinishedCommit) {
@@ -115,7 +116,8 @@ TEST_F(DatabaseToolTest, ListsAndGivesUpAFinishedCommitThatAFailOverHasLost) {
   standby.Follow(&west);
   standby.Kill();
   Service service = New();
-  const std::string id = service.Move()->id.ToString();
+  ASSERT_EQ(service.Move(), absl::OkStatus());
+  const std::string id = service.last_id.ToString();
   ASSERT_TRUE(service.all.Recover().ok());
   EXPECT_THAT(TxnTool({both}), HasSubstr("0 unfinished"));
   west.Kill();

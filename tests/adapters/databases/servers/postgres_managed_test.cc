@@ -11,7 +11,6 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/substitute.h"
@@ -161,7 +160,7 @@ TEST_F(ManagedPostgresTest, ARoleCanBeExemptedAsTheErrorSays) {
   EXPECT_GT(TokenOf(Acquire(Open(EastByName()).get(), {"job", "1", ""}, kTtl)),
             0U);
   EXPECT_EQ(CreatePostgresLog(EastByName(), "log").status(), absl::OkStatus());
-  EXPECT_EQ(New().Move()->reason, "");
+  EXPECT_EQ(New().Move(), absl::OkStatus());
 }
 
 TEST_F(ManagedPostgresTest, AFrozenServerTakesNoRecordButShowsItsLog) {
@@ -215,26 +214,26 @@ TEST_F(ManagedPostgresTest, RecoveryDrainsFrozenServersAndNothingBegins) {
     crashing.east_db->Begin(crashing.east.get(), &txn).IgnoreError();
     crashing.west_db->Begin(crashing.west.get(), &txn).IgnoreError();
     crashing.west.Run("INSERT INTO account VALUES (7)");
-    txn.Commit().IgnoreError();
+    txn.CommitOrError().IgnoreError();
   });
   ASSERT_EQ(PreparedIn(west), 2);
   Freeze(east);
   Freeze(west);
   EXPECT_THAT(service.all.Recover().ToString(), HasSubstr(kWayOut));
   ExpectMoved(1);
-  EXPECT_THAT(service.Move().status().ToString(), HasSubstr(kWayOut));
+  EXPECT_THAT(service.Move().ToString(), HasSubstr(kWayOut));
 }
 
 // Its branch writes nothing, so the server does not stop it.
 TEST_F(ManagedPostgresTest, AFrozenCommitPointStoresNoCommit) {
   Service service = New();
-  ASSERT_EQ(service.Move()->reason, "");
+  ASSERT_EQ(service.Move(), absl::OkStatus());
   Freeze(east);
   DatabaseTransaction txn(&service.all);
   ASSERT_EQ(service.east_db->Begin(service.east.get(), &txn), absl::OkStatus());
   ASSERT_EQ(service.west_db->Begin(service.west.get(), &txn), absl::OkStatus());
   ASSERT_EQ(service.west.Run(kDeposit), "1");
-  EXPECT_THAT(txn.Commit()->reason, HasSubstr(kWayOut));
+  EXPECT_THAT(txn.CommitOrError().ToString(), HasSubstr(kWayOut));
   ExpectMoved(1);
 }
 
@@ -270,14 +269,14 @@ TEST_F(ManagedPostgresTest, WithoutATimelineAFormerPrimaryAbortsNoLaterCommit) {
   PostgresServer green({"max_prepared_transactions=4"});
   green.Follow(&east);
   Service service = NewByName();
-  ASSERT_EQ(service.Move()->reason, "");
+  ASSERT_EQ(service.Move(), absl::OkStatus());
   SwitchOver(green);
   EXPECT_THAT(service.all.Recover().ToString(), HasSubstr("is read-only"));
 
   PointName(east, green);
   PQreset(service.east.get());
   Once("COMMIT PREPARED", kBefore, [&](PGconn*) { west.Kill(); });
-  ASSERT_EQ(service.Move()->decision, Decision::kCommit);
+  ASSERT_EQ(service.Move(), absl::OkStatus());
   west.Start();
   // This process still reaches the former primary.
   EXPECT_NE(New().all.Recover(), absl::OkStatus());
@@ -328,7 +327,7 @@ CREATE FUNCTION pg_catalog.pg_control_checkpoint(
 LANGUAGE sql AS $$SELECT '0/0'::pg_lsn, 1$$)sql"),
             "");
   Service service = New();
-  ASSERT_EQ(service.Move()->reason, "");
+  ASSERT_EQ(service.Move(), absl::OkStatus());
   ASSERT_EQ(service.all.Recover(), absl::OkStatus());
   west.Stop();
   west.Start();
@@ -396,7 +395,7 @@ TEST_F(ManagedPostgresTest, TimesWithinThePauseAreAConsistentRestorePoint) {
     note_time(east, east_copy);
     note_time(west, west_copy);
   });
-  for (int i = 0; i < 2; ++i) ASSERT_EQ(New().Move()->reason, "");
+  for (int i = 0; i < 2; ++i) ASSERT_EQ(New().Move(), absl::OkStatus());
 
   for (PostgresServer* const copy : {&east_copy, &west_copy}) {
     copy->Start();

@@ -19,6 +19,7 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "src/txn/audit/markers.h"
 #include "src/txn/participant/branch_trace.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/servers/pgbouncer.h"
@@ -133,7 +134,7 @@ TEST_F(PostgresResourceTest, SerializableBranchesDoNotConflictOverTheirKeys) {
                            absl::StrCat("key ", txn))),
               "yes: serializable");
   }
-  EXPECT_EQ(VoteOf(*east, 5, kPay, "key 1").reason, Resource::kKeyInProgress);
+  EXPECT_EQ(VoteOf(*east, 5, kPay, "key 1").cause, Vote::kKeyInProgress);
   EXPECT_EQ(Query("SELECT count(*) FROM pg_locks WHERE mode = 'SIReadLock' AND "
                   "relation = 'trivet_request'::regclass"),
             "0");
@@ -431,7 +432,9 @@ TEST_F(PostgresResourceTest, RefusesAnEpochThatNeedsMoreThan31Bits) {
       "the epoch is 2147483648, and PostgresResource allows 2147483647; use a "
       "log that counts its epochs from 1");
   EXPECT_EQ(east->Fence("east", kLargest + 1), error);
-  EXPECT_EQ(east->FenceWithMarkers("east", kLargest + 1, {}), error);
+  EXPECT_EQ(internal::ResourceAccess::FenceWithMarkers(east.get(), "east",
+                                                       kLargest + 1, {}),
+            error);
   EXPECT_EQ(east->Identify("east").value().epoch, kLargest);
   EXPECT_EQ(Shown(VoteOf(*east, 1, kPay)), "yes: 99");
 }

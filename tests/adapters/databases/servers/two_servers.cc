@@ -16,7 +16,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
-#include "absl/status/statusor.h"
+#include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -25,8 +25,8 @@
 #include "tests/servers/postgres_server.h"
 #include "tests/support/fork.h"
 #include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/adapters/postgres/postgres_database.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet {
 namespace {
@@ -132,15 +132,18 @@ Service::Service(int east_port, int west_port, absl::Duration timeout,
                   .value()),
       all({east_db.get(), west_db.get()}, options) {}
 
-absl::StatusOr<Outcome> Service::Move(const std::string& in_east,
-                                      const std::string& in_west) {
+absl::Status Service::Move(const std::string& in_east,
+                           const std::string& in_west) {
   DatabaseTransaction txn(&all);
   if (east_db->Begin(east.get(), &txn).ok() &&
       west_db->Begin(west.get(), &txn).ok()) {
     east.Run(in_east + "; UPDATE account SET money = money - 1");
     west.Run(in_west + "; UPDATE account SET money = money + 1");
   }
-  return txn.Commit();
+  absl::Status committed = txn.CommitOrError();
+  last_id = txn.id();
+  last_cause = internal::TransactionRunner::CauseOf(txn);
+  return committed;
 }
 
 }  // namespace trivet

@@ -12,9 +12,10 @@
 #include <string>
 
 #include "absl/functional/function_ref.h"
-#include "absl/status/statusor.h"
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "src/txn/outcome.h"
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/servers/postgres_server.h"
 #include "tests/support/real_time.h"
@@ -80,14 +81,17 @@ struct Service {
           const std::string& user = "app");
 
   // Moves 1 from east to west, after the extra statements.
-  absl::StatusOr<Outcome> Move(const std::string& in_east = "",
-                               const std::string& in_west = "");
+  absl::Status Move(const std::string& in_east = "",
+                    const std::string& in_west = "");
 
   Session east;
   Session west;
   std::unique_ptr<PostgresDatabase> east_db;
   std::unique_ptr<PostgresDatabase> west_db;
   Databases all;
+  // The id of the last Move, and the temporary problem that has aborted it.
+  TxnId last_id;
+  internal::RetryCause last_cause = internal::RetryCause::kNone;
 };
 
 }  // namespace trivet

@@ -31,7 +31,6 @@
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet::uncertain_vote_test {
 namespace {
@@ -61,17 +60,16 @@ struct UncertainVoteTest : TwoServers {
 
   // Stops west when it has prepared the branch of `commit`, and has not
   // replied.
-  void StopAfterPrepare(absl::FunctionRef<Outcome()> commit) {
+  void StopAfterPrepare(absl::FunctionRef<absl::Status()> commit) {
     holds_next_reply = true;
-    std::future<Outcome> running = std::async(std::launch::async, commit);
+    std::future<absl::Status> running = std::async(std::launch::async, commit);
     is_holding.Wait();
     Eventually([&] { return PreparedIn(west) == 1; });
     west.Stop();
     proxy.Cut();
     proxy.Hold(/*to_server=*/false, /*to_client=*/false);
-    const Outcome outcome = running.get();
-    EXPECT_EQ(outcome.decision, Decision::kAbort);
-    EXPECT_FALSE(outcome.is_refusal) << outcome.reason;
+    const absl::Status error = running.get();
+    EXPECT_TRUE(absl::IsAborted(error)) << error;
   }
 
   TempDir logs;
@@ -87,12 +85,12 @@ struct Shop {
         east_db(PostgresDatabase::Open(At(test->east)).value()),
         resource(test->OpenResource()) {}
 
-  Outcome Move() {
+  absl::Status Move() {
     DatabaseTransaction txn(&all);
     EXPECT_EQ(east_db->Begin(east.get(), &txn), absl::OkStatus());
     EXPECT_EQ(wallet.Add(kCredit, &txn), absl::OkStatus());
     east.Run("UPDATE account SET money = money - 1");
-    return txn.Commit().value();
+    return txn.CommitOrError();
   }
 
   Session east;
@@ -113,7 +111,7 @@ TEST_F(UncertainVoteTest, RecoveryRollsTheBranchBackAfterACleanRestart) {
   Shop after(this);
   ASSERT_EQ(after.all.Recover(), absl::OkStatus());
   ExpectMoved(0);
-  EXPECT_EQ(after.Move().ToStatus(), absl::OkStatus());
+  EXPECT_EQ(after.Move(), absl::OkStatus());
   ExpectMoved(1);
 }
 
@@ -139,7 +137,9 @@ struct Roles {
     net.Unregister("west");
   }
 
-  Outcome Credit() const { return bank->Run({{"west", kCredit}}).value(); }
+  absl::Status Credit() const {
+    return bank->TryCommit({{"west", kCredit}}).status();
+  }
 
   std::unique_ptr<ThreadExecutor> threads = ThreadExecutor::Create().value();
   InProcessTransport net{threads.get()};
@@ -170,7 +170,7 @@ TEST_F(UncertainVoteTest, AParticipantRollsTheBranchBackAfterACleanRestart) {
   const Roles after(this);
   Eventually([&] { return PreparedIn(west) == 0; });
   EXPECT_EQ(MoneyIn(west), 0);
-  EXPECT_EQ(after.Credit().ToStatus(), absl::OkStatus());
+  EXPECT_EQ(after.Credit(), absl::OkStatus());
   Eventually([&] { return MoneyIn(west) == 1; });
   EXPECT_EQ(after.west->Health(), absl::OkStatus());
 }
