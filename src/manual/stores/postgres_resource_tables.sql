@@ -12,6 +12,14 @@ CREATE TABLE public.trivet_request (    -- the committed request keys
   PRIMARY KEY (participant, key)
 );
 CREATE INDEX trivet_request_by_age ON public.trivet_request (participant, committed);
+CREATE TABLE public.trivet_refusal (    -- the refused request keys
+  participant text, key bytea, work bytea NOT NULL,
+  code integer NOT NULL,               -- an absl::StatusCode
+  reason bytea NOT NULL,
+  refused timestamptz NOT NULL DEFAULT now(),
+  PRIMARY KEY (participant, key)
+);
+CREATE INDEX trivet_refusal_by_age ON public.trivet_refusal (participant, refused);
 CREATE TABLE public.trivet_marker (     -- one row for each committed branch
   participant text, coordinator text, epoch bigint, sequence bigint,
   committed timestamptz NOT NULL DEFAULT now(),  -- 9999 for an accepted loss

@@ -65,11 +65,12 @@ struct PostgresResourceOptions {
   // for a connection. 1 ms to 1 h.
   absl::Duration statement_timeout = absl::Seconds(5);
 
-  // An idempotency key is remembered for at least this long after its branch
-  // ran, by the server's clock. If that clock jumps forward, keys expire early
-  // by at most a tenth of `key_retention`. After such a jump, each restart of
-  // the resource can make them expire earlier by another tenth. The participant
-  // periodically deletes older keys and markers. 1 s to infinite.
+  // An idempotency key, with its result or its refusal, is remembered for at
+  // least this long after its branch ran, by the server's clock. If that clock
+  // jumps forward, keys expire early by at most a tenth of `key_retention`.
+  // After such a jump, each restart of the resource can make them expire
+  // earlier by another tenth. The participant periodically deletes older keys
+  // and markers. 1 s to infinite.
   absl::Duration key_retention = absl::Hours(24);
 };
 
@@ -80,6 +81,8 @@ class TRIVET_EXPORT PostgresResource : public Resource {
   //   kInvalidArgument     `work` is empty, or an option is invalid.
   //   kFailedPrecondition  The server cannot prepare transactions, is behind a
   //                        pooler, or has the default level REPEATABLE READ.
+  //                        Or the database user may not create or use the table
+  //                        trivet_refusal. The error has the statements to run.
   // The resource's destructor waits for running calls and drops the queued
   // ones. Do not destroy the resource in one of its callbacks.
   static absl::StatusOr<std::unique_ptr<PostgresResource>> Open(

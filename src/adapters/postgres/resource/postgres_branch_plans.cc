@@ -19,6 +19,10 @@ namespace {
 // these locks show whether a branch with the same id or request key is
 // prepared. The rows are read by a later statement, whose snapshot includes a
 // commit that has just released a lock.
+//
+// No constraint spans trivet_request and trivet_refusal, so only the key's lock
+// keeps a key out of one table while it is in the other. Each writer holds that
+// lock from before it reads the tables until its own row is visible.
 constexpr char kLockOfId[] = "hashtextextended($4, 0)";
 constexpr char kLockOfKey[] =
     "hashtextextended('$0' || $1 || encode($5, 'hex'), 1)";
@@ -58,18 +62,47 @@ constexpr char kReadIsPast[] = R"sql(
   EXISTS (SELECT FROM $0.trivet_tally WHERE participant = $1 AND coordinator = $2
           AND (horizon_epoch, horizon_sequence) > ($3, $4)))sql";
 constexpr char kReadKey[] = R"sql(,
-  current_setting('trivet.has_key') = 'true', key IS NOT NULL,
-  encode(work, 'base64'), encode(result, 'base64')
+  current_setting('trivet.has_key') = 'true', c.key IS NOT NULL,
+  encode(c.work, 'base64'), encode(c.result, 'base64'),
+  r.code, encode(r.work, 'base64'), encode(r.reason, 'base64')
 FROM (SELECT) AS one
-LEFT JOIN $0.trivet_request ON participant = $1 AND key = $5)sql";
+LEFT JOIN $0.trivet_request c ON c.participant = $1 AND c.key = $5
+LEFT JOIN $0.trivet_refusal r ON r.participant = $1 AND r.key = $5)sql";
 
-constexpr char kAddKey[] =
-    "keyed AS (INSERT INTO $0.trivet_request VALUES ($1, $5, $6, $7))";
 // A key's time is at least the time that ExpiryClock has stored. Otherwise a
 // key that is written while the server's clock is behind would expire early.
-constexpr char kAddDatedKey[] = R"sql(
-keyed AS (INSERT INTO $0.trivet_request VALUES ($1, $5, $6, $7, greatest(now(),
-  (SELECT to_timestamp(clock) FROM $0.trivet_term WHERE participant = $1)))))sql";
+const char* TimeOfKeySql(bool has_markers) {
+  if (!has_markers) return "now()";
+  return "greatest(now(), (SELECT to_timestamp(clock) FROM $0.trivet_term "
+         "WHERE participant = $1))";
+}
+
+std::string AddKeySql(bool has_markers) {
+  return absl::StrCat(
+      "keyed AS (INSERT INTO $0.trivet_request VALUES ($1, $5, $6, $7, ",
+      TimeOfKeySql(has_markers), "))");
+}
+
+// The columns that make the transaction's commit durable, and let the client
+// see a cancelled wait for a standby.
+std::string DurableColumnsSql() {
+  return "set_config('client_min_messages', 'warning', true), " +
+         MakeDurableSql();
+}
+
+constexpr char kIfKeyIsFree[] = R"sql(
+WHERE current_setting('trivet.has_key') = 'true'
+  AND NOT EXISTS (SELECT FROM $0.trivet_request WHERE participant = $1 AND key = $2)
+ON CONFLICT DO NOTHING RETURNING true)sql";
+
+std::string RefuseSql(bool has_markers) {
+  return absl::StrCat(
+      "WITH added AS (INSERT INTO $0.trivet_refusal SELECT $1, $2, $3, $4, "
+      "$5, ",
+      TimeOfKeySql(has_markers), kIfKeyIsFree,
+      ") SELECT EXISTS (TABLE added), ", DurableColumnsSql());
+}
+
 constexpr char kAddMarker[] =
     "marked AS (INSERT INTO $0.trivet_marker VALUES ($1, $2, $3, $4))";
 
@@ -88,14 +121,16 @@ class Plans {
              absl::StrCat("SELECT current_setting('trivet.has_id') = 'true', ",
                           has_markers ? kReadIsPast : "false",
                           has_key ? kReadKey : ""));
-    const char* const add_key = has_markers ? kAddDatedKey : kAddKey;
-    plans_.store = Make(
-        "trivet_store" + suffix, "text, bigint, bigint, bytea, bytea, bytea",
-        absl::StrCat(
-            has_markers || has_key ? "WITH " : "", has_key ? add_key : "",
-            has_markers && has_key ? ", " : "", has_markers ? kAddMarker : "",
-            " SELECT set_config('client_min_messages', 'warning', true), ",
-            MakeDurableSql()));
+    plans_.store = Make("trivet_store" + suffix,
+                        "text, bigint, bigint, bytea, bytea, bytea",
+                        absl::StrCat(has_markers || has_key ? "WITH " : "",
+                                     has_key ? AddKeySql(has_markers) : "",
+                                     has_markers && has_key ? ", " : "",
+                                     has_markers ? kAddMarker : "", " SELECT ",
+                                     DurableColumnsSql()));
+    plans_.refuse =
+        Make("trivet_refuse" + suffix, "bytea, bytea, integer, bytea",
+             RefuseSql(has_markers));
   }
 
   const PostgresBranchPlans& get() const { return plans_; }

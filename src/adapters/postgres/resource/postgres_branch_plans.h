@@ -29,20 +29,27 @@ struct PostgresBranchPlans {
   PostgresPlan read;
   // The parameters are those of `read`, followed by the payload and the result.
   PostgresPlan store;
+  // Stores a refusal, if `lock` has taken the key's lock and the key is new.
+  // The parameters are the key, the payload, the code and the reason. The first
+  // column of the result says whether the refusal was stored.
+  PostgresPlan refuse;
   // Continues a branch in a new, serializable transaction, without ever
   // releasing the locks of `lock`. It is text for
   // PostgresFencedConnection::Sql, with the parameters of `lock`.
   const char* serialize;
 };
 
-// The last four columns exist only if the branch has a request key.
+// The columns from kHasKey on exist only if the branch has a request key.
 enum BranchColumn : size_t {
   kHasId,
   kIsPast,
   kHasKey,
-  kKeyIsKnown,
-  kKeyWork,
-  kKeyResult
+  kHasCommitted,
+  kCommittedWork,
+  kCommittedResult,
+  kRefusalCode,  // Empty unless the key was refused.
+  kRefusedWork,
+  kRefusalReason
 };
 
 }  // namespace internal

@@ -73,11 +73,12 @@ absl::Status PostgresBranchThreads::Start() {
 }
 
 void PostgresBranchThreads::Prepare(TxnContext branch, std::string work,
+                                    bool stores_refusal,
                                     ResourceDone<Vote> done) {
   const MutexLock lock(&mu_);
   WidenWithTime();
-  preparing_.push_back({std::move(branch), std::move(work), std::move(done),
-                        PollLoop::Now(), ++arrivals_, term_});
+  preparing_.push_back({std::move(branch), std::move(work), stores_refusal,
+                        std::move(done), PollLoop::Now(), ++arrivals_, term_});
   Dispatch();
 }
 
@@ -87,7 +88,7 @@ void PostgresBranchThreads::RunBranch(QueuedBranch branch,
   Vote vote = PollLoop::Now() - branch.since > patience
                   ? VoteOverloaded(patience)
                   : statements.Prepare(branch.term, branch.context, branch.work,
-                                       branch.may_wait);
+                                       branch.stores_refusal, branch.may_wait);
   {
     const MutexLock lock(&mu_);
     is_aborted_.erase(branch.context.id);

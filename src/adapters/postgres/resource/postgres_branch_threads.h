@@ -63,7 +63,8 @@ class PostgresBranchThreads {
 
   // Each call belongs to the term (the participant and its epoch) that is
   // current when the call is queued, not when it runs.
-  void Prepare(TxnContext branch, std::string work, ResourceDone<Vote> done);
+  void Prepare(TxnContext branch, std::string work, bool stores_refusal,
+               ResourceDone<Vote> done);
   void Apply(const TxnId& id, Decision decision,
              ResourceDone<absl::Status> done);
   void Post(Call call) { PostJob(kOther, std::move(call)); }
@@ -95,6 +96,7 @@ class PostgresBranchThreads {
 
     TxnContext context;
     std::string work;
+    bool stores_refusal;
     ResourceDone<Vote> done;
     MonotonicTime since;
     uint64_t arrival;

@@ -54,8 +54,11 @@ SELECT to_regclass('$0.trivet_participant') IS NOT NULL
     AND to_regclass('$0.trivet_request') IS NOT NULL,
   current_setting('default_transaction_isolation'))sql";
 
+// Two sessions that run CREATE TABLE IF NOT EXISTS at once can fail.
+constexpr char kLockCreation[] =
+    "SELECT pg_advisory_xact_lock(hashtext('trivet_request')); ";
+
 constexpr char kCreateResourceTables[] = R"sql(
-SELECT pg_advisory_xact_lock(hashtext('trivet_request'));
 CREATE TABLE IF NOT EXISTS $0.trivet_participant (
   name text PRIMARY KEY, id text NOT NULL, epoch integer NOT NULL);
 CREATE TABLE IF NOT EXISTS $0.trivet_request (
@@ -63,6 +66,29 @@ CREATE TABLE IF NOT EXISTS $0.trivet_request (
   committed timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (participant, key));
 CREATE INDEX IF NOT EXISTS trivet_request_by_age
   ON $0.trivet_request (participant, committed))sql";
+
+// This takes no lock on the other tables, where it would wait for the prepared
+// branches of a running participant.
+constexpr char kCreateRefusalTable[] =
+    "CREATE TABLE IF NOT EXISTS $0.trivet_refusal (participant text, key "
+    "bytea, work bytea NOT NULL, code integer NOT NULL, reason bytea NOT NULL, "
+    "refused timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (participant, "
+    "key)); CREATE INDEX IF NOT EXISTS trivet_refusal_by_age ON "
+    "$0.trivet_refusal (participant, refused); ";
+
+// Whether this role may use trivet_refusal, or NULL if the table is missing.
+// The second column is the role.
+constexpr char kMayUseRefusalTable[] = R"sql(
+SELECT bool_and(has_table_privilege(to_regclass('$0.trivet_refusal'), action)),
+  quote_ident(current_user)
+FROM unnest(ARRAY['SELECT', 'INSERT', 'DELETE']) AS action)sql";
+
+constexpr char kGrantRefusalTable[] =
+    "GRANT SELECT, INSERT, DELETE ON $0.trivet_refusal TO $2;";
+
+// Whether there are participants, and all of their names start with $1.
+constexpr char kAllNamesStartWith[] =
+    "SELECT bool_and(starts_with(name, $1)) FROM $0.trivet_participant";
 
 // Whether this role may use the marker tables. The result is NULL if a table is
 // missing.
@@ -73,7 +99,6 @@ FROM (VALUES ('marker', 'DELETE'), ('tally', 'UPDATE'), ('term', 'UPDATE')) AS n
   unnest(ARRAY['SELECT', 'INSERT', own]) AS action)sql";
 
 constexpr char kCreateMarkerTables[] = R"sql(
-SELECT pg_advisory_xact_lock(hashtext('trivet_request'));
 CREATE TABLE IF NOT EXISTS $0.trivet_marker (
   participant text, coordinator text, epoch bigint, sequence bigint,
   committed timestamptz NOT NULL DEFAULT now(),
@@ -152,12 +177,42 @@ absl::Status PostgresFencedConnection::SetUp() {
         "committed' for this user, with ALTER ROLE");
   }
   server_->is_serializable = found.Value(1) == "serializable";
-  if (found.Value(0) == "t") return absl::OkStatus();
-  // The marker tables are created now too, so that `trivet txn accept` can
-  // audit a new database at once.
-  return Continue(Sql(kCreateResourceTables, "") + ";" +
-                  Sql(kCreateMarkerTables, ""))
-      .status;
+  if (found.Value(0) != "t") {
+    // The marker tables are created now too, so that `trivet txn accept` can
+    // audit a new database at once.
+    const QueryReply created =
+        Continue(kLockCreation + Sql(kCreateResourceTables, "") + ";" +
+                 Sql(kCreateMarkerTables, ""));
+    if (!created.status.ok()) return created.status;
+  }
+  absl::Status status = CreateRefusalTable();
+  if (status.ok() || handle() == nullptr) return status;
+  // A ResourceDatabase passes no request keys, so it does not need the table.
+  // If a participant uses this resource after all, Fence reports the error.
+  const QueryReply only_databases =
+      Continue(Sql(kAllNamesStartWith, ParticipantOf("")));
+  return only_databases.Value(0) == "t" ? absl::OkStatus() : status;
+}
+
+absl::Status PostgresFencedConnection::CreateRefusalTable() {
+  const std::string may_use = Sql(kMayUseRefusalTable, "");
+  QueryReply reply = Continue(may_use);
+  const std::string role = reply.Value(1);
+  const bool is_missing = reply.status.ok() && reply.Value(0).empty();
+  const std::string create = is_missing ? Sql(kCreateRefusalTable, "") : "";
+  if (is_missing) reply = Continue(kLockCreation + create + may_use);
+  if (!reply.status.ok() && reply.sqlstate != kInsufficientPrivilege)
+    return absl::UnavailableError(reply.status.message());
+  if (reply.status.ok() && reply.Value(0) == "t") {
+    server_->has_refusal_table = true;
+    return absl::OkStatus();
+  }
+  return absl::FailedPreconditionError(absl::StrCat(
+      server_->target.name, ": the role ", role, " may not ",
+      is_missing ? "create" : "use",
+      " trivet_refusal, in which PostgresResource stores refusals; as an "
+      "administrator, run: ",
+      create, Sql(kGrantRefusalTable, "", role)));
 }
 
 absl::StatusOr<Resource::Identity> PostgresFencedConnection::Identify(
@@ -188,7 +243,7 @@ absl::StatusOr<Resource::Identity> PostgresFencedConnection::Identify(
 absl::Status PostgresFencedConnection::CreateMarkerTables() {
   QueryReply reply = Continue(Sql(kMayUseMarkerTables, ""));
   if (reply.status.ok() && reply.Value(0).empty()) {
-    reply = Continue(Sql(kCreateMarkerTables, "") + ";" +
+    reply = Continue(kLockCreation + Sql(kCreateMarkerTables, "") + ";" +
                      Sql(kMayUseMarkerTables, ""));
   }
   if (!reply.status.ok() && reply.sqlstate != kInsufficientPrivilege)
@@ -242,8 +297,10 @@ absl::StatusOr<PostgresTerm> PostgresFencedConnection::Fence(
   }
   absl::StatusOr<Resource::Identity> identity = Identify(participant);
   if (!identity.ok()) return identity.status();
-  absl::Status status;
-  if (waivers != nullptr) status = CreateMarkerTables();
+  // The table is checked again, because the data may have been restored from a
+  // dump without it.
+  absl::Status status = CreateRefusalTable();
+  if (status.ok() && waivers != nullptr) status = CreateMarkerTables();
   if (status.ok()) status = RaiseEpoch(participant, epoch, waivers);
   if (!status.ok()) return BreakDeadlock(participant, status);
   identity->epoch = epoch;

@@ -91,6 +91,10 @@ struct PostgresServerState {
   // function has run DEALLOCATE ALL.
   std::atomic<bool> keeps_plans{true};
 
+  // Whether this role can use trivet_refusal. Only a resource that serves a
+  // ResourceDatabase may run without that table.
+  std::atomic<bool> has_refusal_table{false};
+
   enum Concern { kNoMarkers, kSweep, kForsaken };
   // Sets the warning for `concern`. An empty text clears it.
   void Warn(Concern concern, std::string text) {
@@ -183,6 +187,7 @@ class PostgresFencedConnection {
   QueryReply Plan(const std::vector<const PostgresPlan*>& plans);
   std::string IdentitySql(const std::string& participant) const;
   absl::StatusOr<PostgresTarget::Connection> Connect();
+  absl::Status CreateRefusalTable();
   absl::Status CreateMarkerTables();
   absl::Status RaiseEpoch(const std::string& participant, Epoch epoch,
                           const std::vector<TxnId>* waivers);

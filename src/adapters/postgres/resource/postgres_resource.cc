@@ -73,7 +73,8 @@ class PostgresResourceImpl final : public PostgresResource, Markers, ForkGuard {
                    ResourceDone<Vote> done) override {
     if (IsForked()) return std::move(done)(VoteRetry(CheckNotForked()));
     threads_->Prepare({id, std::move(request.key), TraceOfBranch(id)},
-                      std::move(request.work), std::move(done));
+                      std::move(request.work), request.stores_refusal,
+                      std::move(done));
   }
 
   void InterruptAbortedBranch(const TxnId& id) override {

@@ -32,6 +32,7 @@
 #include "src/adapters/postgres/resource/postgres_session.h"
 #include "src/databases/expiry_clock.h"
 #include "src/databases/sql_markers.h"
+#include "src/databases/sql_refusals.h"
 #include "src/databases/sql_votes.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
@@ -77,13 +78,14 @@ constexpr char kListBranches[] = R"sql(
 SELECT gid FROM pg_prepared_xacts
 WHERE database = current_database() AND starts_with(gid, $2))sql";
 
+// $4 is a table of request keys, and $5 its column with the time.
 constexpr char kDeleteExpiredKeys[] = R"sql(
 WITH deleted AS (
-  DELETE FROM $0.trivet_request WHERE participant = $1 AND key IN (
-    SELECT key FROM $0.trivet_request
-    WHERE participant = $1 AND committed < to_timestamp($2 / 1000.0) LIMIT $3)
+  DELETE FROM $0.$4 WHERE participant = $1 AND key IN (
+    SELECT key FROM $0.$4
+    WHERE participant = $1 AND $5 < to_timestamp($2 / 1000.0) LIMIT $3)
   RETURNING true
-) SELECT count(*) = $3 FROM deleted; COMMIT)sql";
+) SELECT count(*) = $3 FROM deleted)sql";
 
 absl::StatusOr<std::string> BytesIn(const QueryReply& reply,
                                     BranchColumn column) {
@@ -112,8 +114,10 @@ absl::Status PostgresResourceStatements::WithMarkers(
 Vote PostgresResourceStatements::Prepare(const PostgresTerm& term,
                                          const TxnContext& branch,
                                          const std::string& work,
-                                         bool may_wait) {
+                                         bool stores_refusal, bool may_wait) {
   Vote vote = RunBranch(term, branch, work, may_wait);
+  if (stores_refusal && !branch.key.empty() && IsRefusalOfWork(vote))
+    vote = StoreRefusal(term, branch, work, vote);
   connection_.End();
   if (std::exchange(has_stray_settings_, false)) connection_.ResetSettings();
   return vote;
@@ -163,6 +167,9 @@ QueryReply PostgresResourceStatements::BeginBranch(const PostgresTerm& term,
   const auto& plans = PostgresBranchPlans::For(term.has_markers, !key.empty());
   const auto [wait, timeout, gid, bytes] =
       LockParameters(term, id, key, may_wait);
+  std::vector<const PostgresPlan*> used = {&plans.lock, &plans.read,
+                                           &plans.store};
+  if (!key.empty()) used.push_back(&plans.refuse);
   QueryReply reply = connection_.Begin(
       term,
       absl::StrCat(
@@ -170,10 +177,44 @@ QueryReply PostgresResourceStatements::BeginBranch(const PostgresTerm& term,
           connection_.Call(plans.lock, name, wait, timeout, gid, bytes), "; ",
           connection_.Call(plans.read, name, SqlLiteral(id.coordinator),
                            id.number.epoch, id.number.sequence, bytes)),
-      {&plans.lock, &plans.read, &plans.store});
+      used);
   if (reply.status.ok())
     round_trip_ = std::min(round_trip_, PollLoop::Now() - began);
   return reply;
+}
+
+std::optional<Vote> PostgresResourceStatements::VoteOnRepeat(
+    const QueryReply& begun, const std::string& work) {
+  if (begun.Value(kHasCommitted) == "t") {
+    const absl::StatusOr<std::string> done = BytesIn(begun, kCommittedWork);
+    absl::StatusOr<std::string> result =
+        done.ok() ? BytesIn(begun, kCommittedResult) : done;
+    if (!result.ok()) return VoteRetry(result.status());
+    return VoteRepeated(*done == work, *std::move(result));
+  }
+  const bool is_key_locked = begun.Value(kHasKey) == "f";
+  if (!is_key_locked && !begun.Value(kRefusalCode).empty())
+    return VoteOnRefusedKey(begun, work);
+  if (begun.Value(kIsPast) == "t") return VoteTooLate();
+  if (is_key_locked) return Vote::KeyInProgress();
+  return std::nullopt;
+}
+
+Vote PostgresResourceStatements::VoteOnRefusedKey(const QueryReply& begun,
+                                                  const std::string& work) {
+  const absl::StatusOr<std::string> refused = BytesIn(begun, kRefusedWork);
+  absl::StatusOr<std::string> reason =
+      refused.ok() ? BytesIn(begun, kRefusalReason) : refused;
+  if (!reason.ok()) return VoteRetry(reason.status());
+  int code = 0;
+  if (!absl::SimpleAtoi(begun.Value(kRefusalCode), &code))
+    return Vote::Failure("the code in trivet_refusal is not a number");
+  // The try that stored the refusal may have failed while it waited for the
+  // standbys. A failover could then lose the refusal, so this waits for them.
+  const QueryReply waited =
+      connection_.Continue(absl::StrCat(kAwaitStandbys, "; COMMIT"));
+  if (!waited.status.ok()) return VoteRetry(waited.status);
+  return VoteRefusedBefore(*refused == work, {code, *std::move(reason)});
 }
 
 Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
@@ -199,15 +240,8 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
     if (reply.status.ok()) reply = BeginBranch(term, id, key, may_wait);
   }
   if (!reply.status.ok()) return VoteRetry(reply.status);
-  if (reply.Value(kKeyIsKnown) == "t") {
-    const absl::StatusOr<std::string> done = BytesIn(reply, kKeyWork);
-    absl::StatusOr<std::string> result =
-        done.ok() ? BytesIn(reply, kKeyResult) : done;
-    if (!result.ok()) return VoteRetry(result.status());
-    return VoteRepeated(*done == work, *std::move(result));
-  }
-  if (reply.Value(kIsPast) == "t") return VoteTooLate();
-  if (reply.Value(kHasKey) == "f") return Vote::KeyInProgress();
+  if (std::optional<Vote> repeat = VoteOnRepeat(reply, work))
+    return *std::move(repeat);
   if (const absl::Status raised = RaiseIsolation(term, branch, may_wait);
       !raised.ok())
     return VoteRetry(raised);
@@ -250,9 +284,43 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
     return Vote::HeldRow(std::string(reply.status.message()));
   if (reply.sqlstate == kOutOfSharedMemory)
     return Vote::Overload(std::string(reply.status.message()));
-  // A violation of a deferred constraint shows only now, and counts as a
-  // refusal.
-  return VoteAfterError(SessionErrorOf(reply), reply.sqlstate);
+  // A violation of a deferred constraint shows only in PREPARE TRANSACTION, and
+  // counts as a refusal. An error of trivet's own statement before it does not.
+  const Vote vote = VoteAfterError(SessionErrorOf(reply), reply.sqlstate);
+  const bool has_stored = absl::StartsWith(reply.tag, "SELECT");
+  return vote.is_refusal && !has_stored ? VoteRetry(reply.status) : vote;
+}
+
+// The branch's locks end with its rollback, or already with a failed statement.
+// So the key is locked and looked up again, all in the rollback's round trip.
+// The level is READ COMMITTED even in a serializable database, because the
+// look-up needs a snapshot that is newer than the lock.
+Vote PostgresResourceStatements::StoreRefusal(const PostgresTerm& term,
+                                              const TxnContext& branch,
+                                              const std::string& work,
+                                              const Vote& refusal) {
+  const std::string& name = term.participant;
+  const auto& plans =
+      PostgresBranchPlans::For(term.has_markers, /*has_key=*/true);
+  const auto [wait, timeout, gid, key] =
+      LockParameters(term, branch.id, branch.key, /*may_wait=*/true);
+  const RefusalColumns columns = RefusalColumns::Of(refusal);
+  // A failed PREPARE TRANSACTION has already rolled the branch back.
+  const bool is_open =
+      PQtransactionStatus(connection_.handle()) != PQTRANS_IDLE;
+  QueryReply reply = connection_.Continue(absl::StrCat(
+      is_open ? "ROLLBACK; " : "", "BEGIN ISOLATION LEVEL READ COMMITTED; ",
+      connection_.Call(plans.lock, name, wait, timeout, gid, key), "; ",
+      connection_.Call(plans.refuse, name, key, Bytea(work), columns.code,
+                       Bytea(columns.reason)),
+      "; COMMIT"));
+  if (!reply.status.ok()) return VoteRetry(reply.status);
+  if (reply.Value(0) == "t")
+    return Vote::StoredRefusal(refusal.reason, refusal.refusal_code);
+  // Another branch has used the key in the meantime.
+  reply = BeginBranch(term, branch.id, branch.key, /*may_wait=*/true);
+  if (!reply.status.ok()) return VoteRetry(reply.status);
+  return VoteOnRepeat(reply, work).value_or(Vote::KeyInProgress());
 }
 
 absl::Status PostgresResourceStatements::Finish(const PostgresTerm& term,
@@ -346,7 +414,8 @@ absl::StatusOr<std::optional<std::string>> PostgresResourceStatements::FindKey(
                          connection_.Sql(plans.read.text, term.participant,
                                          "''", 0, 0, Bytea(key))));
   if (!reply.status.ok()) return absl::UnavailableError(reply.status.message());
-  if (reply.Value(kKeyIsKnown) == "t") return BytesIn(reply, kKeyResult);
+  if (reply.Value(kHasCommitted) == "t")
+    return BytesIn(reply, kCommittedResult);
   if (reply.Value(kHasKey) == "f") return KeyInProgress();
   return std::nullopt;
 }
@@ -415,11 +484,21 @@ absl::StatusOr<bool> PostgresResourceStatements::DeleteExpired(
     return absl::OkStatus();
   });
   if (!status.ok()) return status;
-  reply = connection_.Continue(
-      connection_.Sql(kDeleteExpiredKeys, term.participant,
-                      absl::ToUnixMillis(cutoff), kKeysPerSweep));
+  const auto delete_sql = [&](const char* table, const char* time) {
+    return connection_.Sql(kDeleteExpiredKeys, term.participant,
+                           absl::ToUnixMillis(cutoff), kKeysPerSweep, table,
+                           time);
+  };
+  bool has_refusals = false;
+  if (server_.has_refusal_table) {
+    reply = connection_.Continue(delete_sql("trivet_refusal", "refused"));
+    if (!reply.status.ok()) return reply.status;
+    has_refusals = reply.Value(0) == "t";
+  }
+  reply = connection_.Continue(delete_sql("trivet_request", "committed") +
+                               "; COMMIT");
   if (!reply.status.ok()) return reply.status;
-  return has_markers || reply.Value(0) == "t";
+  return has_markers || has_refusals || reply.Value(0) == "t";
 }
 
 }  // namespace internal

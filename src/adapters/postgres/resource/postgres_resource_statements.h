@@ -51,7 +51,7 @@ class PostgresResourceStatements {
 
   // If `may_wait` is false, a branch that meets a locked row votes kHeldRow.
   Vote Prepare(const PostgresTerm& term, const TxnContext& branch,
-               const std::string& work, bool may_wait);
+               const std::string& work, bool stores_refusal, bool may_wait);
   absl::Status Finish(const PostgresTerm& term, const TxnId& id,
                       Decision decision);
   absl::StatusOr<std::vector<TxnId>> List(const PostgresTerm& term);
@@ -90,8 +90,16 @@ class PostgresResourceStatements {
                               const TxnContext& branch, bool may_wait);
   QueryReply BeginBranch(const PostgresTerm& term, const TxnId& id,
                          const std::string& key, bool may_wait);
+  // Returns the vote if the reply of BeginBranch shows that `work` must not
+  // run.
+  std::optional<Vote> VoteOnRepeat(const QueryReply& begun,
+                                   const std::string& work);
+  Vote VoteOnRefusedKey(const QueryReply& begun, const std::string& work);
   Vote RunBranch(const PostgresTerm& term, const TxnContext& branch,
                  const std::string& work, bool may_wait);
+  // Rolls back the branch that RunBranch has refused, and stores the refusal.
+  Vote StoreRefusal(const PostgresTerm& term, const TxnContext& branch,
+                    const std::string& work, const Vote& refusal);
 
   PostgresServerState& server_;
   const PostgresTarget& target_;

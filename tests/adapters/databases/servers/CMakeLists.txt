@@ -13,6 +13,7 @@ trivet_test(NAME database_servers_test
                     postgres_resource_conformance_test.cc database_list_test.cc
                     database_retry_test.cc uncertain_vote_test.cc
                     postgres_container_test.cc postgres_managed_test.cc
+                    postgres_refusal_test.cc
             DEPS two_databases_main trivet::testkit trivet_cli_txn
                  trivet::file trivet::inprocess trivet::thread
                  trivet_test_servers ${CMAKE_DL_LIBS}
@@ -45,11 +46,13 @@ endif()
 add_executable(database_mutants database_evidence_test.cc database_operations_test.cc
                                 database_rules_test.cc planted_main.cc
                                 postgres_resource_test.cc two_servers.cc
-                                database_retry_test.cc uncertain_vote_test.cc)
+                                database_retry_test.cc uncertain_vote_test.cc
+                                postgres_refusal_test.cc
+                                ../../sqlite/sqlite_refusal_test.cc)
 target_include_directories(database_mutants PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(database_mutants PRIVATE trivet_database_mutants GTest::gmock
                                                trivet::file trivet::inprocess trivet::thread
-                                               trivet_test_servers ${CMAKE_DL_LIBS})
+                                               trivet::testkit trivet_test_servers ${CMAKE_DL_LIBS})
 add_dependencies(servers database_mutants)
 
 function(trivet_database_bug bug test)
@@ -82,3 +85,7 @@ trivet_database_bug(db_no_vote_trusted RecoveryRollsTheBranchBackAfterACleanRest
 trivet_database_bug(db_own_commit_repeated AFunctionThatHasCommittedIsNotRepeated)
 trivet_database_bug(db_failed_statement_commits AnIgnoredErrorCommitsNothing)
 trivet_database_bug(db_isolation_lowered ASerializableDatabaseLosesNoUpdate)
+trivet_database_bug(db_sqlite_refusal_not_stored ARefusedKeyCannotCommitInTheFile)
+trivet_database_bug(db_sqlite_refusal_beside_branch ACopyThatIsPreparedInBetweenPreventsTheRefusal)
+trivet_database_bug(db_postgres_refusal_not_found ARefusedKeyCannotCommitOnTheServer/*)
+trivet_database_bug(db_postgres_refusal_beside_commit ACopyThatCommitsInBetweenPreventsTheRefusal/*)
