@@ -145,7 +145,7 @@ struct ClusterAgeTest : NodeAgeTest<embed::Cluster> {
 
   void Commit(int number, embed::Part first, embed::Part second,
               const Done& done) {
-    processes[1].node->RunOnceAsync(
+    processes[1].node->CommitAsync(
         absl::StrCat(number), {std::move(first), std::move(second)}, kTimeout,
         [done](const auto& results) { done(results.status()); });
   }
@@ -215,7 +215,7 @@ struct ReplicasAgeTest : NodeAgeTest<embed::ReplicatedRows> {
   }
 
   void Commit(int number, const Done& done) {
-    processes[1].node->RunOnceAsync(
+    processes[1].node->CommitAsync(
         absl::StrCat(number), PartOf("order", number), kTimeout,
         [done](const auto& result) { done(result.status()); });
   }

@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
+#include "src/txn/audit/markers.h"
 #include "tests/age/aging.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
@@ -38,13 +39,12 @@ constexpr char kStuck[] = "stuck";
 
 // Stores only markers, and deletes them as soon as an audit allows it. Never
 // applies the work kStuck.
-class MarkersResource : public Resource {
+class MarkersResource : public Resource, private internal::Markers {
  public:
   explicit MarkersResource(Executor* executor) : executor_(executor) {}
 
-  absl::Status FenceWithMarkers(
-      const std::string& /*participant*/, Epoch /*epoch*/,
-      const std::vector<TxnId>& /*waivers*/) override {
+  absl::Status Fence(const std::string& /*participant*/, Epoch epoch) override {
+    EXPECT_TRUE(TakeWaivers(epoch).has_value());
     return absl::OkStatus();
   }
 
@@ -68,11 +68,15 @@ class MarkersResource : public Resource {
     std::move(done)(absl::OkStatus());
   }
 
-  void Audit(
-      const std::string& coordinator, AuditRequest request,
-      absl::AnyInvocable<void(absl::StatusOr<AuditResult>) &&> done) override {
-    std::set<TxnNumber>& markers = markers_[coordinator];
-    markers.erase(markers.begin(), markers.lower_bound(request.advance_to));
+  absl::Duration audit_time;
+
+ private:
+  internal::Markers* markers() override { return this; }
+
+  void Audit(const std::string& coordinator, AuditRequest request,
+             AuditDone done) override {
+    std::set<TxnNumber>& kept = markers_[coordinator];
+    kept.erase(kept.begin(), kept.lower_bound(request.advance_to));
     executor_->PostAt(executor_->Now() + audit_time,
                       [reply = std::move(done)]() mutable {
                         AuditResult result;
@@ -81,9 +85,11 @@ class MarkersResource : public Resource {
                       });
   }
 
-  absl::Duration audit_time;
+  absl::StatusOr<internal::RepairAccess> OpenForRepair(
+      const std::string& /*participant*/) override {
+    return absl::UnimplementedError("the markers are only in memory");
+  }
 
- private:
   Executor* const executor_;
   std::set<TxnId> prepared_;
   std::map<std::string, std::set<TxnNumber>> markers_;
@@ -119,11 +125,9 @@ struct TxnAgeTest : ::testing::Test {
   }
 
   void Commit(std::string work, const Done& done) const {
-    coordinator->RunAsync(
+    coordinator->TryCommitAsync(
         {{"shard", std::move(work)}},
-        [done](const absl::StatusOr<Outcome>& outcome) {
-          done(outcome.ok() ? outcome->ToStatus() : outcome.status());
-        });
+        [done](const CommitResult& result) { done(result.status()); });
   }
 
   Load LoadOf(size_t payload_bytes) const {

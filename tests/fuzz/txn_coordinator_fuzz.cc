@@ -63,6 +63,7 @@ class World {
   void Start() {
     sequence_ = 0;
     stopped_ = false;
+    awaited_.clear();
     ++epoch_;
     machine_.emplace(RoleIdentity{"bank#1", kSelf, epoch_}, options_,
                      input_.Byte(), log_.records());
@@ -122,6 +123,7 @@ class World {
     begun.call = ++calls_;
     begun.deadline = now_ + absl::Milliseconds(100 * input_.Below(60));
     const uint8_t whom = input_.Byte();
+    if ((whom & 1) != 0) begun.await_until = begun.deadline;
     for (uint32_t p = 1; p <= 3; ++p) {
       if ((whom >> p & 1) != 0) {
         begun.shares.push_back({PeerId{p}, std::to_string(begun.call)});
@@ -216,6 +218,8 @@ class World {
       FUZZ_CHECK(!effects.stopped.has_value());
     }
     for (const auto& finished : effects.finished) CheckFinished(finished);
+    for (const uint64_t call : effects.released)
+      FUZZ_CHECK(awaited_.erase(call) == 1);
     for (const LogWrite& write : effects.writes) CheckWrite(write);
     for (const Outgoing& outgoing : effects.messages) {
       std::visit([&](const auto& m) { CheckSent(outgoing.to, m); },
@@ -224,6 +228,8 @@ class World {
     log_.Take(effects);
     if (effects.trim_before != 0) CheckKept();
     stopped_ = stopped_ || effects.stopped.has_value();
+    // CO-38: a caller waits only for a commit that lacks an ack.
+    FUZZ_CHECK(awaited_.size() <= (stopped_ ? 0 : machine_->in_flight()));
     FUZZ_CHECK(machine_->in_flight() <= options_.max_in_flight + recovered());
   }
 
@@ -244,6 +250,10 @@ class World {
     FUZZ_CHECK(txn.call == finished.call && !txn.answered);
     txn.answered = true;
     txn.told = finished.decision;
+    if (finished.is_awaited) {
+      FUZZ_CHECK(finished.decision == Decision::kCommit);
+      awaited_.insert(finished.call);
+    }
     if (!finished.decision.has_value()) {
       FUZZ_CHECK(finished.number == failed_ && !failure_.ok());
       FUZZ_CHECK(!absl::IsAborted(failure_));
@@ -365,6 +375,7 @@ class World {
   Epoch epoch_ = 0;
   std::optional<CoordinatorMachine> machine_;
   bool stopped_ = false;
+  std::set<uint64_t> awaited_;  // The calls that wait for their acks.
   uint64_t sequence_ = 0;
   uint64_t calls_ = 0;
   std::optional<Txn> beginning_;

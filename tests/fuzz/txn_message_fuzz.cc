@@ -62,7 +62,12 @@ void Run(const std::string& payload) {
   if (decoded.dropped == 0) FUZZ_CHECK(again == payload);
   const internal::DecodedPayload same = Decode(again, &peers);
   FUZZ_CHECK(same.dropped == 0);
-  FUZZ_CHECK(same.messages.size() == decoded.messages.size());
+  // Two notices of a commit become one awaited commit if only a dropped frame
+  // stood between them. So the bytes are compared, and not the messages.
+  std::string third;
+  for (const TxnMessage& message : same.messages)
+    internal::AppendFrame(message, peers, &third);
+  FUZZ_CHECK(third == again);
 }
 
 // These formats have several encodings of one value.

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/time/time.h"
 #include "trivet/adapters/postgres/postgres_database.h"
 #include "trivet/adapters/prometheus/lock_metrics.h"
 #include "trivet/host/executor.h"
@@ -37,6 +38,7 @@
 #include "trivet/testing/progress_checker.h"
 #include "trivet/testing/sim_host.h"
 #include "trivet/testing/violations.h"
+#include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
 #include "trivet/txn/resource.h"
@@ -90,7 +92,10 @@ extern pg_conn *east, *west;
 extern Participant& shard_a;
 extern Resource& tables;
 extern Envelope envelope;
-extern Outcome outcome;
+extern Coordinator& bank;
+extern std::string key;
+extern std::vector<Branch> branches;
+extern absl::Duration timeout;
 extern TxnId id;
 extern std::string debit, credit;
 extern PeerId self;

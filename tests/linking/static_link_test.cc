@@ -68,7 +68,7 @@ class StaticLinkTest : public ::testing::Test {
     const std::string next = absl::StrCat(++count_);
     const auto sums =
         clusters_["a"]
-            ->RunOnceAsync(next, {{"x", "x 1"}}, kPatience, kFuture)
+            ->CommitAsync(next, {{"x", "x 1"}}, kPatience, kFuture)
             .get();
     ASSERT_EQ(sums.status(), absl::OkStatus());
     EXPECT_EQ(sums->front(), next);
