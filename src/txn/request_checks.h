@@ -28,7 +28,7 @@ struct RequestLimits {
   size_t max_work_bytes = std::numeric_limits<size_t>::max();
 };
 
-// Checks a call of RunOnce or LookUp to the coordinator named `coordinator`.
+// Checks a call of Commit or LookUp to the coordinator named `coordinator`.
 absl::Status CheckRequest(const std::string& coordinator,
                           const RunOptions& options,
                           const std::vector<Branch>& branches,
@@ -37,7 +37,7 @@ absl::Status CheckRequest(const std::string& coordinator,
 // The part of CheckRequest that needs no branches.
 absl::Status CheckRequestOptions(const RunOptions& options);
 
-// The checks below also apply to a single transaction (Coordinator::RunAsync),
+// The checks below also apply to a single transaction (Coordinator::TryCommit),
 // whose key is optional and which ignores RunOptions::line.
 absl::Status CheckTransactionOptions(const RunOptions& options);
 absl::Status CheckParticipants(const std::vector<Branch>& branches);

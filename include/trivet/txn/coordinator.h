@@ -6,8 +6,7 @@
 // in trivet/service.h, builds on this class: it adds standbys, and reopens
 // itself after a failure.
 //
-//   auto coordinator =
-//       Coordinator::Open(&executor, &net, &log, "bank-1", {});
+//   auto coordinator = Coordinator::Open(&executor, &net, &log, "bank-1", {});
 //   const CommitResult results = (*coordinator)->Commit(
 //       key, {{"shard-a", debit}, {"shard-b", credit}}, timeout);
 //

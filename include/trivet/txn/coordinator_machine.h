@@ -162,8 +162,7 @@ class TRIVET_EXPORT CoordinatorMachine {
   };
   // Lets the machine forget a commit that it has recovered from the log. The
   // machine keeps such a commit until this event, because the transaction's
-  // caller may not have learned the outcome. Send it for each entry of
-  // Untold().
+  // caller may not have learned the outcome. Send it for each entry of Untold.
   struct ForgetRequested {
     TxnNumber number;
   };

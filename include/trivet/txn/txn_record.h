@@ -11,7 +11,7 @@
 //                 CommitDecided  forced, before any DecisionNotice(kCommit)
 //                 Ended          lazy, after the last DecisionAck, once the
 //                                outcome was reported to the caller
-//                 Forgotten      lazy, after Coordinator::Forget
+//                 Forgotten      lazy, after CoordinatorOptions::on_untold
 //                 HorizonPassed  forced, when a participant reveals that this
 //                                log has lost records. Here the record is only
 //                                a flag that makes Coordinator::Open fail
@@ -83,10 +83,10 @@ struct CommitDecided {
 struct Ended {
   TxnKey txn;
 };
-// In a coordinator's log: Coordinator::Forget was called for this commit, so
-// the commit no longer has to be reported to a caller. In a participant's log:
-// the operator's decision for this transaction was removed from
-// Participant::Verdicts.
+// In a coordinator's log: this commit was passed to
+// CoordinatorOptions::on_untold, so it no longer has to be reported to a
+// caller. In a participant's log: the operator's decision for this transaction
+// was removed from Participant::Verdicts.
 struct Forgotten {
   TxnKey txn;
 };

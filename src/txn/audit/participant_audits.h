@@ -14,7 +14,7 @@
 //
 //   * A coordinator is open once a scan and one of its audits have passed in
 //     this term. Only Distrust closes it again.
-//   * Each coordinator has at most one call of Resource::Audit in progress. It
+//   * Each coordinator has at most one call of Markers::Audit in progress. It
 //     begins in RunDue or OnStatement, and ends in OnAudited.
 //   * A verdict is applied only after the resource has stored its waiver.
 //   * Without markers, every coordinator is open, and nothing is due or waits.
@@ -133,7 +133,7 @@ class ParticipantAudits {
   bool WantForTerm(PeerId coordinator, TxnNumber first, MonotonicTime now);
   std::optional<TxnNumber> TakePassedTerm(PeerId coordinator);
 
-  // Returns the request for Resource::Audit, or nullopt if no statement was
+  // Returns the request for Markers::Audit, or nullopt if no statement was
   // asked for. The caller must add its unapplied branches to the request, and
   // pass it to the resource.
   std::optional<AuditRequest> OnStatement(HorizonNotice notice);
@@ -185,7 +185,7 @@ class ParticipantAudits {
     TxnNumber seen;               // See AuditResult.
     // The `next` of the statement that the latest audit was given.
     std::optional<TxnNumber> stated_next;
-    absl::Status error;  // The result of the last call of Resource::Audit.
+    absl::Status error;  // The result of the last call of Markers::Audit.
     // The `next` of the last statement that agreed with the resource's data.
     TxnNumber agreed_next;
     std::optional<TxnNumber> awaited_term;  // See WantForTerm.

@@ -70,7 +70,7 @@ inline TxnNumber After(TxnNumber number) {
   return {number.epoch, number.sequence + 1};
 }
 
-// Implements Resource::Audit on top of `tables`.
+// Implements Markers::Audit on top of `tables`.
 TRIVET_EXPORT absl::StatusOr<AuditResult> RunAudit(
     const std::string& coordinator, const AuditRequest& request,
     MarkerTables* tables);
