@@ -28,7 +28,7 @@ Row OfLocks(std::string name, LockStore store, LockCall method, Keys keys,
       {LockCall::kLock, "lock_client.h:LockAsync"},
       {LockCall::kTryLock, "lock_client.h:TryLockAsync"},
       {LockCall::kLockAll, "lease_set.h:LockAllAsync"},
-      {LockCall::kJob, "lock_client.h:LockCommitPerAsync"},
+      {LockCall::kJob, "lock_client.h:LockOncePerAsync"},
       {LockCall::kSemaphore, "lock_client.h:LockSharedAsync"}};
   return {std::move(name), entry_points.at(method), promise,
           [=](const Environment& env) {
