@@ -254,7 +254,8 @@ struct TRIVET_EXPORT Vote {
 
   // The size limits of `reason`, which is truncated if it is longer. The limit
   // is kRefusalBytesMax for a refusal, and kReasonBytesMax for any other vote.
-  // If a refusal's reason was truncated, it ends with a note that says so.
+  // A repeated refusal needs 86 of those bytes to say that it is a repeat. If a
+  // refusal's reason was truncated, it ends with a note that says so.
   static constexpr size_t kReasonBytesMax = 256;
   static constexpr size_t kRefusalBytesMax = 16384;
 
