@@ -80,6 +80,8 @@ class Shop {
     sim_.Calm();
     sim_.RunFor(absl::Minutes(1));
     for (const auto& [key, branches] : requests_) Audit(key, branches);
+    for (const std::string& error : errors_)
+      violations_.Add("false alarm", error);
     return violations_.ToString();
   }
 
@@ -102,8 +104,12 @@ class Shop {
     options.send = [&machine, name](const std::string& to, std::string bytes) {
       machine.transport()->Send({name, to, std::move(bytes)});
     };
+    const size_t earlier_errors = errors_.size();
     auto opened = Host::Open(machine.key_value_store("rows"), options);
-    if (!opened.ok()) return nullptr;
+    if (!opened.ok()) {
+      errors_.resize(earlier_errors);
+      return nullptr;
+    }
     hosts_[name] = *std::move(opened);
     machine.OnReceive(name, [this, name](const Envelope& envelope) {
       hosts_[name]->Deliver(envelope.payload);
@@ -156,9 +162,11 @@ class Shop {
   RefusalChecker checker_{&violations_};
   std::map<std::string, std::vector<Branch>> requests_;
   size_t commits_ = 0;
+  // The errors that the nodes have logged, except those of an Open that fails.
+  std::vector<std::string> errors_;
   const EventLog log_{[this](const LogEvent& event) {
     if (event.level == LogEvent::Level::kError)
-      violations_.Add("false alarm", event.ToString());
+      errors_.push_back(event.ToString());
   }};
   std::map<std::string, std::unique_ptr<Host>> hosts_;
   testing::Simulation sim_;
