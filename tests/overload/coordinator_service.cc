@@ -7,8 +7,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/time/time.h"
-#include "src/txn/assumptions.h"
 #include "tests/overload/service.h"
 #include "trivet/embed/storage.h"
 #include "trivet/host/transport.h"
@@ -60,13 +58,6 @@ class CoordinatorService : public Service {
       options.line = "hot";
     coordinator_->CommitAsync(call.key, std::move(branches), call.timeout, done,
                               options);
-  }
-
-  // TryCommit has no timeout that could end its wait for the acks, so that wait
-  // may follow a decision at the very end of prepare_timeout.
-  absl::Duration WaitMax(absl::Duration timeout) const override {
-    if (method_ != TxnCall::kTryCommit) return timeout;
-    return timeout + internal::kAckWaitMax;
   }
 
  private:

@@ -88,6 +88,17 @@ TEST_P(AwaitTest, TheBoundEndsTheWaitWithOk) {
   EXPECT_THAT(west.data.committed, SizeIs(1));
 }
 
+TEST_P(AwaitTest, PrepareTimeoutEndsOnlyTheWaitOfTryCommit) {
+  west.data.apply_status = absl::UnavailableError("not yet");
+  CommitOptions options;
+  options.prepare_timeout = absl::Seconds(1);
+  const CommitReply reply = Begin(options);
+  world.executor.AdvanceBy(absl::Seconds(1));
+  EXPECT_EQ(reply.has_come(), !GetParam());
+  world.executor.AdvanceBy(kBound);
+  ExpectOk(reply);
+}
+
 TEST_P(AwaitTest, AStopEndsTheWaitWithOk) {
   const CommitReply reply = BeginToWait();
   world.log.FailNextAppend(absl::InternalError("bad disk"),

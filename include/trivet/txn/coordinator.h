@@ -147,6 +147,7 @@ class TRIVET_EXPORT Coordinator {
 
   // Runs `branches` as one transaction without an idempotency key, and neither
   // queues nor retries it. Returns OK only if the transaction has committed.
+  // prepare_timeout limits the wait for the votes, and that of `await_apply`.
   //   kFailedPrecondition  A participant has refused the work; see RefusalOf.
   //   kAborted             The transaction was rolled back. Run it again.
   //   kUnknown             The log has failed while it wrote the decision. The

@@ -169,6 +169,8 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
 
   void Try(std::vector<Branch> branches, RunOptions options, RunDone done,
            Callback released = nullptr);
+  void TryCommit(std::vector<Branch> branches, CommitOptions options,
+                 CommitDone done);
   void Request(Coordinator* owner, RunOptions options,
                std::vector<Branch> branches, absl::Duration timeout,
                RunDone done);
@@ -300,6 +302,17 @@ void Coordinator::Impl::Try(std::vector<Branch> branches, RunOptions options,
   }
   if (!refused.ok()) return Complete(std::move(done), std::move(refused));
   Enqueue(std::move(begun));
+}
+
+// The call has no timeout, so prepare_timeout also ends its wait for the acks.
+void Coordinator::Impl::TryCommit(std::vector<Branch> branches,
+                                  CommitOptions options, CommitDone done) {
+  if (IsForked()) return std::move(done)(internal::ResultsOf(Health()));
+  RunOptions run = RunOptions::ForCommit("", std::move(options));
+  run.answer_by = executor()->Now() +
+                  run.prepare_timeout.value_or(options_.prepare_timeout);
+  Try(std::move(branches), std::move(run),
+      internal::PassResultsTo(std::move(done)));
 }
 
 void Coordinator::Impl::Request(Coordinator* owner, RunOptions options,
@@ -658,8 +671,7 @@ CommitResult Coordinator::TryCommit(std::vector<Branch> branches,
 
 void Coordinator::TryCommitAsync(std::vector<Branch> branches, CommitDone done,
                                  CommitOptions options) {
-  impl_->Try(std::move(branches), RunOptions::ForCommit("", std::move(options)),
-             internal::PassResultsTo(std::move(done)));
+  impl_->TryCommit(std::move(branches), std::move(options), std::move(done));
 }
 
 void Coordinator::Receive(Envelope envelope) {
