@@ -33,12 +33,14 @@ void AppendCommon(TxnEffects&& from, TxnEffects* to) {
   AppendAll(std::move(from.messages), &to->messages);
   if (from.trim_before != 0) to->trim_before = from.trim_before;
   if (from.stopped.has_value()) to->stopped = std::move(from.stopped);
+  if (!from.loss.empty()) to->loss = std::move(from.loss);
 }
 
 void Append(CoordinatorMachine::Effects&& from,
             CoordinatorMachine::Effects* to) {
   AppendAll(std::move(from.finished), &to->finished);
   AppendAll(std::move(from.refused), &to->refused);
+  AppendAll(std::move(from.released), &to->released);
   AppendCommon(std::move(from), to);
 }
 
