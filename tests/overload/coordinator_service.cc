@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/time/time.h"
 #include "tests/overload/service.h"
 #include "trivet/embed/storage.h"
 #include "trivet/host/transport.h"
