@@ -2,9 +2,11 @@
 
 #include "src/txn/outcome.h"
 
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -20,9 +22,29 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace {
 
-// The number of the handler's code, a space, and the handler's message.
-constexpr char kRefusalPayload[] = "trivet/refusal";
-constexpr char kTxnIdPayload[] = "trivet/txn";
+// An error has only this one payload, because abseil prints several in a random
+// order. Its form is "CODE SIZE ID MESSAGE": the handler's code or 0, the size
+// of the transaction's id, that id, and the handler's message.
+constexpr char kOutcomePayload[] = "trivet/outcome";
+
+struct OutcomeInError {
+  std::string id;
+  absl::Status refusal;
+};
+
+OutcomeInError ReadOutcomePayload(const absl::Status& error) {
+  const auto payload = error.GetPayload(kOutcomePayload);
+  if (!payload.has_value()) return {};
+  const std::vector<std::string> fields =
+      absl::StrSplit(std::string(*payload), absl::MaxSplits(' ', 2));
+  int code = 0;
+  size_t id_size = 0;
+  if (fields.size() != 3 || !absl::SimpleAtoi(fields[0], &code) ||
+      !absl::SimpleAtoi(fields[1], &id_size) || id_size >= fields[2].size())
+    return {};
+  return {fields[2].substr(0, id_size),
+          {static_cast<absl::StatusCode>(code), fields[2].substr(id_size + 1)}};
+}
 
 absl::Status ErrorOfOutcome(const internal::Outcome& outcome) {
   const std::string why = outcome.Explanation();
@@ -41,32 +63,17 @@ absl::Status ErrorOfOutcome(const internal::Outcome& outcome) {
   if (outcome.IsMistake()) return absl::UnimplementedError(why);
   if (!outcome.is_refusal)
     return absl::AbortedError("rolled back, and may be run again: " + why);
-  absl::Status error = absl::FailedPreconditionError("refused: " + why);
-  const absl::StatusCode code = outcome.refusal_code == absl::StatusCode::kOk
-                                    ? error.code()
-                                    : outcome.refusal_code;
-  error.SetPayload(
-      kRefusalPayload,
-      absl::Cord(absl::StrCat(static_cast<int>(code), " ", outcome.reason)));
-  return error;
+  return absl::FailedPreconditionError("refused: " + why);
 }
 
 }  // namespace
 
 absl::Status RefusalOf(const absl::Status& error) {
-  const auto payload = error.GetPayload(kRefusalPayload);
-  if (!payload.has_value()) return absl::OkStatus();
-  const std::pair<std::string, std::string> fields =
-      absl::StrSplit(std::string(*payload), absl::MaxSplits(' ', 1));
-  int code = 0;
-  if (!absl::SimpleAtoi(fields.first, &code)) return absl::OkStatus();
-  return {static_cast<absl::StatusCode>(code), fields.second};
+  return ReadOutcomePayload(error).refusal;
 }
 
 std::optional<TxnId> TxnIdOf(const absl::Status& error) {
-  const auto payload = error.GetPayload(kTxnIdPayload);
-  if (!payload.has_value()) return std::nullopt;
-  absl::StatusOr<TxnId> id = TxnId::Parse(std::string(*payload));
+  absl::StatusOr<TxnId> id = TxnId::Parse(ReadOutcomePayload(error).id);
   if (!id.ok()) return std::nullopt;
   return *std::move(id);
 }
@@ -93,8 +100,15 @@ RunOptions RunOptions::ForLookUp(std::string key) {
 absl::Status Outcome::ToStatus() const {
   if (decision == Decision::kCommit) return absl::OkStatus();
   absl::Status error = ErrorOfOutcome(*this);
-  if (!id.coordinator.empty() && !IsMistake())
-    error.SetPayload(kTxnIdPayload, absl::Cord(id.ToString()));
+  const bool is_refused = absl::IsFailedPrecondition(error);
+  if (IsMistake() || (id.coordinator.empty() && !is_refused)) return error;
+  absl::StatusCode code = absl::StatusCode::kOk;
+  if (is_refused) code = refusal_code == code ? error.code() : refusal_code;
+  const std::string name = id.coordinator.empty() ? "" : id.ToString();
+  error.SetPayload(
+      kOutcomePayload,
+      absl::Cord(absl::StrCat(static_cast<int>(code), " ", name.size(), " ",
+                              name, " ", is_refused ? reason : "")));
   return error;
 }
 
