@@ -138,12 +138,12 @@ class TRIVET_EXPORT Resource {
 
   // Replaces Prepare for a transaction with an idempotency key. Store the key,
   // the work and Vote::result atomically with the commit. Look the key up
-  // before you run the work, and vote as follows:
+  // before you run the work, and vote for the first case that holds:
+  //   It cannot be looked up             Failure
+  //   Another id is prepared with it     KeyInProgress
   //   It has committed with this work    ReadOnly, with the stored result
   //   It was refused with this work      RepeatedRefusal, as it was stored
   //   It was used with other work        OtherWork
-  //   Another id is prepared with it     KeyInProgress
-  //   It cannot be looked up             Failure
   //   Otherwise                          as Prepare, but never ReadOnly
   //
   // A refusal must be final, because a delayed copy of the request could
