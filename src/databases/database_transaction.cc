@@ -449,6 +449,11 @@ absl::Status internal::TransactionRunner::Admit(DatabaseTransaction* txn,
   return txn->impl_->Admit(database);
 }
 
+const std::string& internal::TransactionRunner::ReasonOf(
+    const DatabaseTransaction& txn) {
+  return txn.impl_->outcome().reason;
+}
+
 absl::Status internal::TransactionRunner::Finish(
     DatabaseTransaction* txn, const Sources& sources,
     absl::FunctionRef<absl::Status()> work) {

@@ -239,8 +239,9 @@ TEST(MariaDbTest, AKilledWaitForTheReplicaIsNoPlainCommit) {
     has_ended = true;
     killer.get();
     admin.Must("SET GLOBAL rpl_semi_sync_master_enabled = 0");
-    EXPECT_TRUE(role == MysqlRole::kBranch ? IsRollback(status)
-                                           : absl::IsUnknown(status))
+    EXPECT_NE(bank.last_reason, "");
+    EXPECT_EQ(status.code(),
+              role == MysqlRole::kBranch ? Code::kOk : Code::kUnknown)
         << status;
     Eventually([&] {
       return bank.all.Recover().ok() && servers.Root("XA RECOVER").empty();

@@ -120,6 +120,7 @@ absl::Status Bank::Move(MysqlRole role, absl::FunctionRef<void()> more) {
   absl::Status committed = txn.CommitOrError();
   last_id = txn.id();
   last_cause = internal::TransactionRunner::CauseOf(txn);
+  last_reason = internal::TransactionRunner::ReasonOf(txn);
   return committed;
 }
 

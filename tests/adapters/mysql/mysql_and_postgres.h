@@ -82,6 +82,8 @@ struct Bank {
   // The id of the last Move, and the temporary problem that has aborted it.
   TxnId last_id;
   internal::RetryCause last_cause = internal::RetryCause::kNone;
+  // Its first error, which it can have even if it has committed.
+  std::string last_reason;
 };
 
 }  // namespace trivet

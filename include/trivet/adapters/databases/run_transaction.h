@@ -15,6 +15,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <string>
 #include <tuple>
 #include <type_traits>
 #include <utility>
@@ -171,6 +172,10 @@ struct TRIVET_EXPORT TransactionRunner {
 
   // Returns the temporary problem that has rolled `txn` back, if there is one.
   static RetryCause CauseOf(const DatabaseTransaction& txn);
+
+  // Returns the first error of `txn`. After a commit, it is empty unless
+  // recovery must finish a branch.
+  static const std::string& ReasonOf(const DatabaseTransaction& txn);
 
   // Makes the id of `database` known, as its Begin would.
   static absl::Status Admit(DatabaseTransaction* txn, Database* database);
