@@ -25,7 +25,6 @@
 #include "trivet/embed/rows.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
-#include "trivet/txn/coordinator.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

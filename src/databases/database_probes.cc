@@ -10,7 +10,6 @@
 #include "src/internal/mutex.h"
 #include "src/txn/outcome.h"
 #include "trivet/adapters/databases/database.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

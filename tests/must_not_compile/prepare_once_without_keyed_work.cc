@@ -3,7 +3,9 @@
 //
 // A PrepareOnce that takes only a key and work would store no refusal.
 
+#ifndef TRIVET_CONTROL
 #include <string>
+#endif
 
 #include "absl/functional/any_invocable.h"
 #include "trivet/txn/resource.h"

@@ -16,7 +16,6 @@
 #include "src/databases/statement_watch.h"
 #include "src/txn/outcome.h"
 #include "trivet/adapters/mysql/mysql_database.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -38,7 +38,6 @@
 #include "trivet/cluster/node_list.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/monotonic_time.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -24,7 +24,6 @@
 #include "trivet/embed/host.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
-#include "trivet/txn/coordinator.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

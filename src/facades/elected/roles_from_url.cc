@@ -5,7 +5,6 @@
 // file of their own, so that other programs need not link those adapters.
 
 #include <filesystem>
-#include <functional>
 #include <memory>
 #include <string>
 #include <system_error>
@@ -34,7 +33,6 @@
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/resource.h"
-#include "trivet/txn/transaction.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -17,7 +17,6 @@
 #include "src/testing/conformance/trial.h"
 #include "trivet/testing/conformance/promise.h"
 #include "trivet/testing/conformance/resource_suite.h"
-#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

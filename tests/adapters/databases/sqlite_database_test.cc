@@ -22,7 +22,6 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/adapters/databases/rollback_matchers.h"
 #include "tests/support/file_resource.h"
 #include "tests/support/real_time.h"
 #include "tests/support/recorded_log.h"

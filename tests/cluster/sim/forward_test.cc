@@ -21,7 +21,6 @@
 #include "tests/cluster/sim/sim_cluster.h"
 #include "tests/support/commit_matchers.h"
 #include "trivet/cluster/cluster.h"
-#include "trivet/cluster/groups.h"
 #include "trivet/cluster/node_list.h"
 #include "trivet/embed/key_value_store.h"
 #include "trivet/embed/rows.h"
