@@ -114,7 +114,7 @@ TEST_P(MysqlAdministrationTest, TheOldPrimaryDoesNotComeBack) {
   StoreClient holder(UrlWith(replica));
   const uint64_t token = TokenOf(holder.Take("job"));
   FailOverTo(replica);
-  ASSERT_EQ(TokenOf(holder.Keep("job")), token);
+  ASSERT_EQ(TokenOf(holder.KeepWhenUp("job", absl::Minutes(5))), token);
   Reboot();
   EXPECT_FALSE(StoreClient(UrlWith(replica)).Take("job").ok());
   EXPECT_EQ(TokenOf(holder.Keep("job")), token);
