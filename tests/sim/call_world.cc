@@ -296,7 +296,7 @@ class World {
   internal::KnownCandidates known_to_second_ = known_;
   std::set<std::string> keys_;
   Calls calls_;
-  Calls copies_;  // Those of the second front end, which nobody repeats.
+  Calls copies_;  // The calls of the second front end. None is repeated.
   std::multimap<uint64_t, std::function<void()>> in_flight_;  // By step.
   std::weak_ptr<Candidates> bank_;
   testing::Simulation sim_;  // Last: its processes use all of the above.
