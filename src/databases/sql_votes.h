@@ -11,6 +11,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/cord.h"
 #include "absl/time/time.h"
 #include "src/internal/argument_checks.h"
 #include "src/internal/guarded.h"
@@ -61,9 +62,21 @@ inline Vote VoteRetry(const absl::Status& why) {
   return {Vote::kNo, std::string(why.message())};
 }
 
+inline constexpr char kConflictPayload[] = "trivet/conflict";
+
+// Returns `error`, which the user's function has returned. With kAborted, that
+// function reports a conflict. The error is then marked, because the resource's
+// own kAborted means that it is fenced.
+inline absl::Status ErrorOfWork(absl::Status error) {
+  if (absl::IsAborted(error)) error.SetPayload(kConflictPayload, absl::Cord());
+  return error;
+}
+
 // The vote after the user's function that runs the branch's SQL has failed; see
 // SqlWork. The vote is a refusal unless the error may be temporary.
 inline Vote VoteNo(const absl::Status& why) {
+  if (why.GetPayload(kConflictPayload).has_value())
+    return Vote::Conflict(std::string(why.message()));
   Vote vote = VoteRetry(why);
   vote.is_refusal = !internal::IsRetriedHandlerError(why);
   if (vote.is_refusal) vote.refusal_code = why.code();

@@ -179,6 +179,17 @@ TEST_F(StorageTest, E2_AFailedWriteIsRepeatedWhetherOrNotItHappened) {
   EXPECT_THAT(warnings_.Text(), HasSubstr("embed.store_failing: "));
 }
 
+TEST_F(StorageTest, TheWorksAbortedIsAConflictAndNoFailure) {
+  const auto resource =
+      storage_->NewResource("q", [](Rows&, const std::string& /*work*/) {
+        return absl::AbortedError("it depends");
+      });
+  ASSERT_EQ(resource->Fence("q", 1), absl::OkStatus());
+  const Vote vote = VoteOf(*resource, 1, "", "key");
+  EXPECT_EQ(Shown(vote), "retry: it depends");
+  EXPECT_EQ(vote.obstacle, Vote::kConflict);
+}
+
 TEST_F(StorageTest, EachReadMayFail) {
   for (uint64_t txn = 1; txn <= 8; ++txn) {
     Open();

@@ -92,10 +92,12 @@ class TRIVET_EXPORT Resource {
   // Prepare may be called again for the same id, and must then reuse or replace
   // the prepared state.
   //
-  // To reject the work, as for insufficient funds, vote Vote::Refusal. After
-  // any other no vote, the work may be tried again under a new id, until the
-  // caller's timeout. After any vote but Vote::Yes and Vote::Failure, nothing
-  // may be prepared for `id`, then or later.
+  // To reject the work, as for insufficient funds, vote Vote::Refusal. Refuse
+  // only work that fails however the prepared branches end, and otherwise vote
+  // Vote::Conflict. After any no vote but a refusal, the work may be tried
+  // again under a new id, until the caller's timeout. After any vote but
+  // Vote::Yes and Vote::Failure, nothing may be prepared for `id`, then or
+  // later.
   //
   // If you do not know whether the branch is prepared, as after a request that
   // has timed out, vote Vote::Failure. If the branch is prepared, or becomes

@@ -481,7 +481,8 @@ class RowResource::Preparation final : public RowRequest {
   Vote VoteOnError(Edit& edit, const Term& term,
                    const absl::Status& why) const {
     std::string reason(why.message());
-    if (IsPostponed(why)) return Vote::Conflict(std::move(reason));
+    if (IsPostponed(why) || (edit.ok() && absl::IsAborted(why)))
+      return Vote::Conflict(std::move(reason));
     if (!edit.ok() || internal::IsRetriedHandlerError(why))
       return Vote::Failure(std::move(reason));
     if (core_.rules() != nullptr) core_.rules()->OnRefusal(context_.key);

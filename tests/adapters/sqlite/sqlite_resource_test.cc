@@ -66,6 +66,16 @@ std::string Take(int seat) {
   return absl::StrCat("INSERT INTO seat VALUES (", seat, ") RETURNING n");
 }
 
+// A seat that is not free may only be reserved.
+absl::StatusOr<std::string> Reserve(SqlSession& sql, const std::string& work) {
+  absl::StatusOr<std::string> taken = RunAsSql(sql, work);
+  if (taken.ok()) return taken;
+  const auto reserved = sql.Run(
+      "SELECT 1 WHERE (SELECT count(*) FROM seat) > "
+      "(SELECT count(*) FROM sold)");
+  return reserved.empty() ? taken : absl::AbortedError("seats are reserved");
+}
+
 class Subject final : public testing::ResourceSubject {
  public:
   Resource* resource() override { return primary_.get(); }
@@ -95,7 +105,9 @@ class Subject final : public testing::ResourceSubject {
     return Restart();
   }
   std::pair<std::string, std::string> NewConflictingWorkPair() override {
-    return {Take(1), Take(1)};
+    const std::string work =
+        "INSERT OR IGNORE INTO seat VALUES (1) RETURNING n";
+    return {work, work};
   }
   std::string NewWorkOfTheLargestSize() override {
     return std::string(size_t{1} << 20, ' ') + NewWork();
@@ -111,7 +123,9 @@ class Subject final : public testing::ResourceSubject {
 
  private:
   std::unique_ptr<SqliteResource> Open() const {
-    return SqliteResource::Open(path_, Options()).value();
+    SqliteResourceOptions options = Options();
+    options.reserve = Reserve;
+    return SqliteResource::Open(path_, options).value();
   }
 
   SyncRecorder disk_;
@@ -154,6 +168,24 @@ struct SqliteResourceTest : ::testing::Test {
   std::unique_ptr<SqliteResource> east =
       SqliteResource::Open(path, Options()).value();
 };
+
+TEST_F(SqliteResourceTest, OnlyTheFunctionsOwnAbortedIsAConflict) {
+  SqliteResourceOptions options = Options();
+  options.reserve = [](SqlSession& sql,
+                       const std::string& work) -> absl::StatusOr<std::string> {
+    sql.Run(work);
+    return absl::AbortedError("it depends");
+  };
+  const auto next = SqliteResource::Open(path, options).value();
+  ASSERT_EQ(next->Fence("east", 2), absl::OkStatus());
+  const Vote conflict = VoteOf(*next, 1, Take(1), "key");
+  EXPECT_EQ(Shown(conflict), "retry: it depends");
+  EXPECT_EQ(conflict.obstacle, Vote::kConflict);
+  EXPECT_EQ(Query("SELECT count(*) FROM seat"), "0");
+
+  EXPECT_EQ(VoteOf(*next, 2, "wrong SQL").obstacle, Vote::kNoObstacle);
+  EXPECT_EQ(VoteOf(*east, 3, Take(1)).obstacle, Vote::kNoObstacle);  // Fenced.
+}
 
 TEST_F(SqliteResourceTest, TheRetryOfSlowSqlGivesWay) {
   int slow_runs = 0;

@@ -165,10 +165,14 @@ class TRIVET_EXPORT SqlSession {
 // Your function that runs one branch, and returns the branch's result. `work`
 // has the bytes that the transaction's caller has passed for this branch. If
 // the function returns an error, its statements are undone and the participant
-// votes no. kUnavailable, kAborted, kDeadlineExceeded, kResourceExhausted and
-// kInternal mean that a retry may succeed. Any other error is a refusal, which
-// the caller gets from RefusalOf. An exception counts as
-// kInternal.
+// votes no:
+//   kAborted     A conflict: the answer depends on how other branches end. The
+//                request is retried soon.
+//   kUnavailable, kDeadlineExceeded, kResourceExhausted, kInternal
+//                A failure of the resource. The request is retried. An
+//                exception counts as kInternal.
+//   Any other    A refusal, which is final. The caller gets it from RefusalOf.
+//                Refuse only work that fails however the other branches end.
 //
 // The function may block. It may run again for the same work, so it must change
 // nothing but the database.

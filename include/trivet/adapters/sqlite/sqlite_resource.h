@@ -94,7 +94,8 @@ struct SqliteResourceOptions {
   std::string schema;
 
   // Checks the branch's work, and sets aside everything that `confirm` will
-  // need.
+  // need. If the work could succeed after another branch has been confirmed or
+  // cancelled, return kAborted, and not a refusal; see SqlWork.
   SqlWork reserve;
 
   // `confirm` uses up the reservation after a commit, and `cancel` gives it

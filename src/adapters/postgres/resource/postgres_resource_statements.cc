@@ -263,7 +263,7 @@ Vote PostgresResourceStatements::RunBranch(const PostgresTerm& term,
   if (sql.has_found_read_only()) connection_.Abandon();
   if (gave_way.has_value()) return *std::move(gave_way);
   if (!sql.status().ok()) return VoteAfterError(sql.status(), sql.sqlstate());
-  if (!result.ok()) return VoteNo(result.status());
+  if (!result.ok()) return VoteNo(ErrorOfWork(result.status()));
 
   // The role is reset, because only the role that prepares a branch may finish
   // it.

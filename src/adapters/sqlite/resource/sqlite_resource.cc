@@ -503,7 +503,7 @@ class SqliteResourceImpl final : public SqliteResource, Markers {
           return GuardedWork([&] { return options_.reserve(sql, work.text); });
         });
     if (!key.is_null()) slow_.OnTried(key.text, began);
-    if (!result.ok()) return result.status();
+    if (!result.ok()) return ErrorOfWork(result.status());
     if (!sql.status().ok()) return sql.status();
     // These statements have their own session, because an error in `sql` counts
     // as an error of the user's function.
