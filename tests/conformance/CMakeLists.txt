@@ -11,7 +11,7 @@ if(TARGET trivet_txn)
   list(APPEND sources resource_keys_test.cc resource_test.cc ../sim/sim_database.cc
        ../sim/sim_requests.cc resource_limits_test.cc resource_mistakes_test.cc
        resource_failed_writes_test.cc failing_resource_test.cc
-       resource_refusals_test.cc)
+       resource_pending_test.cc resource_refusals_test.cc)
   list(APPEND modules trivet::txn)
 endif()
 if(TARGET trivet_lock)

@@ -308,6 +308,11 @@ TEST(ResourceMistakes, MistakesThatNeedVariedInputsAreCaught) {
     EXPECT_THAT(Broken(variant), ::testing::Contains(promise)) << variant;
 }
 
+TEST(ResourceMistakes, ARefusedConflictIsCaughtEvenIfTheHolderAborts) {
+  EXPECT_THAT(Broken(kConflictIsARefusal),
+              ::testing::Contains("AnAbortUnlocksItsRows"));
+}
+
 TEST(ResourceMistakes, TheReportNamesEachMissingHook) {
   const std::string report = Report<WithoutHooks>(kPrepareNotSynced);
   EXPECT_THAT(report,

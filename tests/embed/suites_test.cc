@@ -167,6 +167,9 @@ class Resources final : public Pair<testing::ResourceSubject, Resource> {
   std::pair<std::string, std::string> NewConflictingWorkPair() override {
     return {"row 1", "row 01"};
   }
+  std::pair<std::string, std::string> NewDependentWorkPair() override {
+    return {"row 1", "row -1"};
+  }
   int CountDone() override {
     int sum = 0;
     for (const auto& [key, value] : disk_.Copy()) {

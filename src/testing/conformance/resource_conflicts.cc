@@ -5,6 +5,7 @@
 #include <string>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "src/testing/conformance/resource_client.h"
@@ -21,6 +22,15 @@ namespace {
 
 using testing::Finding;
 using testing::ResourceSubject;
+
+constexpr char kRefusedTooSoon[] =
+    "work was refused, although it can succeed after a prepared branch has "
+    "ended; a refusal is final, so vote Vote::Conflict, or return kAborted "
+    "from "
+    "a SQL function";
+
+// A vote that takes longer counts as waiting for another branch.
+constexpr absl::Duration kVoteTimeMax = absl::Seconds(1);
 
 // A prepared branch, the holder, and a contender that conflicts with it.
 class RowConflict {
@@ -45,6 +55,7 @@ class RowConflict {
     }
     Trial& trial = client_.trial();
     const Vote no = has_voted_ ? client_.Wait(vote) : Vote();
+    trial.Expect(!no.is_refusal, kRefusedTooSoon);
     trial.Advise(
         !has_voted_ || no.is_refusal || no.obstacle != Vote::kNoObstacle,
         "set Vote::obstacle to Vote::kConflict if another branch "
@@ -60,9 +71,6 @@ class RowConflict {
       Prepare(&contender_);
       is_next = true;
     }
-    trial.Expect(!no.is_refusal || (no.obstacle == Vote::kNoObstacle &&
-                                    !(commits && is_next)),
-                 "a conflict got a refusal, although a retry would help");
     if (is_next) CommitContender(decision);
     client_.ExpectDone(
         is_next && commits ? 2 : 1,
@@ -97,14 +105,13 @@ class RowConflict {
                            "vote, although nothing else was prepared");
   }
 
-  // Sends the contender, and expects that it gets a no vote or waits. A vote
-  // that takes more than a second counts as waiting. If that late vote is a
-  // wrong yes, the lost update still shows in the count of commits.
+  // Sends the contender, and expects that it gets a no vote or waits. If a late
+  // vote is a wrong yes, the lost update still shows in the count of commits.
   Pending<Vote> Contend(const std::string& remedy) {
     contender_ = client_.Repeat(contender_);
     Pending<Vote> vote = client_.StartPrepare(contender_);
     has_voted_ = client_.trial().pace().AwaitFor(
-        absl::Seconds(1), [&] { return vote->result.has_value(); });
+        kVoteTimeMax, [&] { return vote->result.has_value(); });
     client_.trial().Expect(
         !has_voted_ || client_.Wait(vote).kind == Vote::kNo,
         "two conflicting branches were prepared at once; " + remedy);
@@ -116,6 +123,25 @@ class RowConflict {
   Part contender_;
   bool has_voted_ = false;
 };
+
+// Sends `next` while the branches `pending` are prepared, and then ends those
+// with `decision`, which lets `next` succeed. So `next` must never be refused.
+Finding AwaitsPendingBranches(ResourceClient& client,
+                              const std::vector<Part>& pending,
+                              Decision decision, Part next) {
+  Trial& trial = client.trial();
+  const Pending<Vote> first = client.StartPrepare(next);
+  trial.pace().AwaitFor(kVoteTimeMax,
+                        [&] { return first->result.has_value(); });
+  for (const Part& part : pending) client.Apply(part, decision);
+  Vote vote = client.Wait(first);
+  if (vote.kind == Vote::kNo && !vote.is_refusal) vote = client.Request(&next);
+  trial.Expect(!vote.is_refusal, kRefusedTooSoon);
+  trial.Expect(vote.kind == Vote::kYes,
+               "work got no yes vote after the prepared branches had ended");
+  client.Apply(next, Decision::kAbort);
+  return trial.Result();
+}
 
 Finding NeedsConflict() { return NeedsHook("NewConflictingWorkPair()"); }
 
@@ -158,6 +184,27 @@ Finding RowLocksBindAStandby(ResourceSubject& subject) {
   return conflict.Run(
       Decision::kCommit,
       "keep the row locks with the data, or load them in Fence");
+}
+
+Finding AReservationCausesNoRefusal(ResourceSubject& subject) {
+  ResourceClient client(&subject);
+  std::vector<Part> all_units(ResourceSubject::kRoom);
+  for (Part& part : all_units) part = client.Prepare();
+  return AwaitsPendingBranches(client, all_units, Decision::kAbort,
+                               client.NewPart());
+}
+
+Finding APendingCommitCausesNoRefusal(ResourceSubject& subject) {
+  ResourceClient client(&subject);
+  Part first = client.Unknown();
+  Part second = client.Unknown();
+  std::tie(first.work, second.work) = subject.NewDependentWorkPair();
+  if (first.work.empty()) return NeedsHook("NewDependentWorkPair()");
+  client.trial().Expect(
+      client.Request(&first).kind == Vote::kYes,
+      "the first work from NewDependentWorkPair() got no yes vote");
+  return AwaitsPendingBranches(client, {first}, Decision::kCommit,
+                               client.Repeat(second));
 }
 
 }  // namespace internal

@@ -367,6 +367,9 @@ const std::vector<Promise<ResourceSubject>>& ResourceSuite::Promises() {
       {"AFenceCoversRefusals", internal::AFenceCoversRefusals},
       {"FindKeyShowsNoRefusal", internal::FindKeyShowsNoRefusal},
       {"AFailedRefusalIsReported", internal::AFailedRefusalIsReported},
+      {"AReservationCausesNoRefusal", internal::AReservationCausesNoRefusal},
+      {"APendingCommitCausesNoRefusal",
+       internal::APendingCommitCausesNoRefusal},
   };
   return *promises;
 }

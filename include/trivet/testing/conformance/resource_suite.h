@@ -28,6 +28,8 @@
 //   Row locks     RowsAreLockedUntilTheCommit, AnAbortUnlocksItsRows,
 //                 RowLocksOutliveARestart*, RowLocksBindAStandby
 //                 (standby_resource); all need NewConflictingWorkPair
+//   Pending work  AReservationCausesNoRefusal, APendingCommitCausesNoRefusal
+//                 (NewDependentWorkPair)
 //   Syncs         EachStepOutlivesAPowerCut, AFenceOutlivesAPowerCut,
 //                 AKeyOutlivesAPowerCut, ARefusalOutlivesAPowerCut
 //                 (refused_work); all need RestartWithoutUnsyncedWrites
@@ -135,9 +137,17 @@ class TRIVET_EXPORT ResourceSubject {
   // prepared at the same time, such as two increments of one row, or two
   // bookings of the last seat. Each transaction alone gets a yes vote, and adds
   // 1 to CountDone() if it commits. While one of the two is prepared, the
-  // resource may vote no on the other, or make the other wait. Called at most
-  // once. Returns empty strings if unsupported.
+  // resource may vote a conflict on the other, or make the other wait. Called
+  // at most once. Returns empty strings if unsupported.
   virtual std::pair<std::string, std::string> NewConflictingWorkPair() {
+    return {};
+  }
+
+  // Optional hook: returns the work of two transactions, of which the second
+  // can succeed only after the first has committed, such as a deposit and a
+  // withdrawal that needs the deposit. Called at most once. Returns empty
+  // strings if unsupported.
+  virtual std::pair<std::string, std::string> NewDependentWorkPair() {
     return {};
   }
 
