@@ -142,9 +142,11 @@ class TxnDriver : public Pump<Machine> {
 
   // Call Start once, after a shared_ptr has taken ownership of the driver.
   void Start() {
+    // The first step runs inside this call, and notes the time from which the
+    // recovered transactions age. Before that step, they would look stuck.
+    this->Enqueue(Ticked{});
     if (problem_log_.Accepts(LogEvent::Level::kError))
       PollProblems(absl::ZeroDuration());
-    this->Enqueue(Ticked{});
   }
 
  protected:

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a participant keeps and sends after a long time.
+// What a role keeps, sends and reports after a long time, or after a restart.
 
 #include <cstddef>
 #include <string>
@@ -11,9 +11,16 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "tests/support/manual_executor.h"
+#include "tests/support/recorded_log.h"
 #include "tests/txn/driver_fixture.h"
+#include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
+#include "trivet/txn/coordinator.h"
+#include "trivet/txn/coordinator_machine.h"
+#include "trivet/txn/participant.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/transaction.h"
 
@@ -80,6 +87,85 @@ TEST(GoneCoordinatorTest, IsNotAskedForAHorizonForEver) {
   EXPECT_GT(std::exchange(sent, 0), 10);
   world.executor.AdvanceBy(absl::Hours(1));
   EXPECT_EQ(sent, 0);
+}
+
+TEST(GoneCoordinatorTest, IsNotAskedForAnythingOnceItHasDrained) {
+  DriverWorld world({"east", "west"});
+  ASSERT_EQ(world.Run({{"east", "work"}}).decision(), Decision::kCommit);
+  ASSERT_EQ(world.Run({{"west", "work"}, {"east", "no: shut"}}).decision(),
+            Decision::kAbort);
+  world.bank->Drain([&] { world.CrashBank(); });
+  world.executor.RunUntilIdle();
+  ASSERT_EQ(world.bank, nullptr);
+
+  int sent = 0;
+  world.net.on_send = [&](const Envelope& /*envelope*/) { ++sent; };
+  world.executor.AdvanceBy(absl::Minutes(1));
+  world.CrashShard("east");
+  world.OpenShard("east");
+  world.executor.AdvanceBy(absl::Minutes(1));
+  EXPECT_EQ(sent, 0);
+}
+
+// Runs the first timer at once if it is due, as another thread could.
+class EagerExecutor final : public Executor {
+ public:
+  explicit EagerExecutor(ManualExecutor* inner) : inner_(inner) {}
+
+  MonotonicTime Now() const override { return inner_->Now(); }
+  void Post(Task task) override { inner_->Post(std::move(task)); }
+  void PostAt(MonotonicTime when, Task task) override {
+    inner_->PostAt(when, std::move(task));
+    if (!std::exchange(has_posted_, true)) inner_->RunUntilIdle();
+  }
+  bool MayBlock() const override { return false; }
+
+ private:
+  ManualExecutor* const inner_;
+  bool has_posted_ = false;
+};
+
+// East has voted on a commit that it never hears of.
+struct RestartTest : ::testing::Test, DriverWorld {
+  RestartTest() : DriverWorld({"east"}) {
+    int to_east = 0;
+    net.lose = [&](const Envelope& e) {
+      return e.to == "east" && ++to_east > 1;
+    };
+    EXPECT_EQ(DriverWorld::Run({{"east", "work"}}).decision(),
+              Decision::kCommit);
+    net.lose = [](const Envelope& /*envelope*/) { return true; };
+    CrashBank();
+    CrashShard("east");
+  }
+
+  void ExpectAlarmOnlyLater(const std::string& alarm) {
+    executor.AdvanceBy(absl::Seconds(5));
+    EXPECT_EQ(events.Text(), "");
+    executor.AdvanceBy(absl::Minutes(1));
+    EXPECT_THAT(events.Names(), Contains(alarm));
+  }
+
+  EagerExecutor eager{&executor};
+  RecordedLog events;
+};
+
+TEST_F(RestartTest, ARecoveredBranchIsNotReportedAsStuck) {
+  ParticipantOptions options;
+  options.event_log = &events;
+  Shard& east = shards["east"];
+  const auto role = Participant::Open(&eager, &net, &east.log, &east.resource,
+                                      "east", options);
+  ASSERT_EQ(role.status(), absl::OkStatus());
+  ExpectAlarmOnlyLater("txn.in_doubt");
+}
+
+TEST_F(RestartTest, ARecoveredCommitIsNotReportedAsStuck) {
+  CoordinatorOptions options;
+  options.event_log = &events;
+  const auto role = Coordinator::Open(&eager, &net, &log, "bank", options);
+  ASSERT_EQ(role.status(), absl::OkStatus());
+  ExpectAlarmOnlyLater("txn.unacknowledged");
 }
 
 }  // namespace

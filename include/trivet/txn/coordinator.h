@@ -190,7 +190,8 @@ class TRIVET_EXPORT Coordinator {
   // Refuses new transactions from now on. Calls `done` once every outcome has
   // been reported and the participants have acknowledged every commit. If the
   // coordinator has stopped, Drain does not wait for acknowledgements. There is
-  // no timeout.
+  // no timeout. At the end, the coordinator tells its participants that they
+  // may forget its transactions.
   //
   // Drain the coordinator while its participants still run. Skipping Drain is
   // safe, but prepared branches may then wait until the next Open.

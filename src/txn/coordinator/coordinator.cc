@@ -203,6 +203,7 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   void OnMessageForOtherLog(const Envelope& envelope);
   void AddSilent(PeerId participant, size_t request, Outcome* outcome);
   void CheckDrained();
+  void SendLastHorizons();
   internal::Requests* EndRequests(const absl::Status& why);
   absl::Status CheckRoutes(const std::vector<Branch>& branches,
                            const RunOptions& options);
@@ -211,6 +212,7 @@ class Coordinator::Impl final : public internal::TxnDriver<CoordinatorMachine> {
   const RoleIdentity self_;
   const CoordinatorOptions options_;
   internal::RequestEndings endings_;
+  bool has_sent_last_horizons_ = false;  // Only Perform uses it.
 
   internal::Mutex calls_mu_;
   // The calls that await their outcome.
@@ -535,7 +537,23 @@ void Coordinator::Impl::CheckDrained() {
   // While draining, this count can only decrease.
   const size_t in_flight = Inspect(
       [](const CoordinatorMachine& machine) { return machine.in_flight(); });
-  if (in_flight == 0 || !Health().ok()) CompleteDrains();
+  if (!Health().ok()) return CompleteDrains();
+  if (in_flight > 0) return;
+  if (!std::exchange(has_sent_last_horizons_, true)) return SendLastHorizons();
+  CompleteDrains();
+}
+
+// A participant keeps its finished branches, and keeps asking, until it gets a
+// horizon above them (PA-29). A coordinator that has drained may never return,
+// so it answers that question in advance (CO-23).
+void Coordinator::Impl::SendLastHorizons() {
+  std::vector<Event> events;
+  for (const std::string& participant : symptoms().Senders()) {
+    events.emplace_back(Received{peers().Intern(participant),
+                                 HorizonRequest{self_.self, std::nullopt}});
+  }
+  events.emplace_back(Ticked{});  // So CheckDrained runs even without a peer.
+  EnqueueAll(std::move(events));
 }
 
 // The first Close stops the machine. The second Close runs the callbacks that

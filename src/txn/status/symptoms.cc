@@ -78,6 +78,14 @@ bool Symptoms::WasHeardLately(const std::string& address,
   return found != heard_.end() && now - found->second.at < kLately;
 }
 
+std::vector<std::string> Symptoms::Senders() const {
+  const MutexLock lock(&mu_);
+  std::vector<std::string> senders;
+  senders.reserve(heard_.size());
+  for (const auto& [address, heard] : heard_) senders.push_back(address);
+  return senders;
+}
+
 std::optional<std::string> Symptoms::DescribeReplacement(
     const std::string& coordinator) const {
   const MutexLock lock(&mu_);

@@ -43,6 +43,9 @@ class TRIVET_EXPORT Symptoms {
 
   bool HeardAnyoneLately(MonotonicTime now) const;
 
+  // Returns each address from which a message has arrived.
+  std::vector<std::string> Senders() const;
+
   // Returns a warning if the last message from the address of `coordinator` had
   // another log's id, which means that the coordinator's log was replaced.
   std::optional<std::string> DescribeReplacement(
