@@ -101,8 +101,8 @@ absl::StatusOr<LogIndex> AppendAndWait(LogStore* log, Epoch epoch,
 absl::Status AppendIsOverdue(absl::Duration age) {
   return absl::DeadlineExceededError(absl::StrCat(
       "LogStore::Append has not completed in ", absl::ToInt64Seconds(age),
-      "s; check the log's disk or server, and that the log always calls "
-      "`done`"));
+      "s; unless this process was paused, check the log's disk or server, and "
+      "that the log always calls `done`"));
 }
 
 void LogWriter::Write(const std::vector<LogWrite>& writes,

@@ -178,6 +178,17 @@ TEST_F(TransportLimitTest, ALongRefusalIsShortenedAndStaysARefusal) {
   EXPECT_EQ(too_large, 0);
 }
 
+TEST_F(TransportLimitTest, ARefusalIsShortenedBetweenTwoCharacters) {
+  for (const std::string start : {"", "1", "12"}) {
+    std::string reason = start;
+    for (int i = 0; i < 3000; ++i) reason += "\u20AC";
+    data.next = Vote::StoredRefusal(reason);
+    const CommitReply reply = world.Commit("key" + start, {{"a", "work"}});
+    world.executor.RunUntilIdle();
+    EXPECT_THAT(reply.status(), IsRefusal(HasSubstr("\u20AC... (cut from")));
+  }
+}
+
 TEST_F(TransportLimitTest, ARequestWaitsUntilItsListOfCommitsFits) {
   data.apply_status = absl::UnavailableError("not yet");
   ASSERT_EQ(CommitsOfABurst(800), 800U);
