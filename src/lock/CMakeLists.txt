@@ -4,7 +4,8 @@ trivet_library(
   NAME lock
   HEADERS lock
   TOP_HEADERS lock_client.h
-  SOURCES client_log.cc
+  SOURCES client_access.cc
+          client_log.cc
           fencing_token.cc
           grace_period.cc
           inspect_all.cc

@@ -70,6 +70,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
+class ClientAccess;
 class LastReleases;
 class LeaseAccess;
 }  // namespace internal
@@ -445,6 +446,7 @@ class TRIVET_EXPORT LockClient {
   friend class Lease;  // Lease::Session uses Impl.
   friend class LeaderElection;
   friend class LockAllCall;
+  friend class internal::ClientAccess;
   friend class internal::LastReleases;
   class Impl;
   explicit LockClient(std::shared_ptr<Impl> impl);

@@ -22,6 +22,7 @@
 #include "src/internal/quoted.h"
 #include "src/internal/wait.h"
 #include "src/io/background_thread.h"
+#include "src/lock/client_access.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/host/event_log.h"
 #include "trivet/lock/lock_client.h"
@@ -100,14 +101,16 @@ class LockedWorker::Impl : public internal::ForkGuard {
     const internal::PendingResult<absl::StatusOr<Lease>> pending;
     {
       const internal::MutexLock guard(&mu_);
-      waiting_ = locks_->client()->LockAsync(lock_, absl::InfiniteDuration(),
-                                             pending.Callback());
+      waiting_ = internal::ClientAccess::StartWait(*locks_->client(), lock_,
+                                                   pending.Callback());
       if (stopping_) waiting_.Cancel();
     }
     while (true) {
       auto lease = pending.Wait(kStatusInterval);
       if (lease.has_value()) return *std::move(lease);
       const internal::MutexLock guard(&mu_);
+      // The cancellation can be stuck on an event loop that no longer runs.
+      if (stopping_) return absl::CancelledError("the worker is stopping");
       status_ = waiting_.status();
       const bool has_other_holder = absl::IsDeadlineExceeded(status_);
       if (has_other_holder) status_ = absl::OkStatus();

@@ -18,6 +18,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/facades/locks/borrowed_locks.h"
 #include "src/facades/locks/holder.h"
 #include "src/facades/locks/shutdown.h"
 #include "src/facades/locks/stop_listener.h"
@@ -30,6 +31,7 @@
 #include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "src/internal/wait.h"
+#include "src/lock/client_access.h"
 #include "src/lock/last_releases.h"
 #include "src/lock/recipient.h"
 #include "src/lock/running_work.h"
@@ -97,14 +99,17 @@ struct Locks::Impl : internal::ForkGuard {
 
   absl::Status WithHolder(const absl::Status& error, std::string_view lock) {
     return holders.AddTo(error, lock, client->Counters().waiting() > 0,
-                         backend.get(), *executor);
+                         internal::ClientAccess::BackendOf(*client),
+                         *internal::ClientAccess::ExecutorOf(*client));
   }
 
   LocksOptions options;
   internal::HolderNames holders;
-  std::unique_ptr<ThreadExecutor> executor;
-  std::unique_ptr<LockBackend> backend;
-  std::unique_ptr<LockClient> client;
+  // These three are null if the client is borrowed.
+  std::unique_ptr<ThreadExecutor> own_executor;
+  std::unique_ptr<LockBackend> own_backend;
+  std::unique_ptr<LockClient> own_client;
+  LockClient* client = nullptr;
   internal::Shutdown shutdown;
   internal::CallGate calls;
 };
@@ -121,16 +126,18 @@ absl::StatusOr<std::unique_ptr<Locks>> Locks::OpenWith(
   auto impl = internal::MakeForkSafe<Impl>();
   auto executor = ThreadExecutor::Create();
   if (!executor.ok()) return executor.status();
-  impl->executor = *std::move(executor);
+  impl->own_executor = *std::move(executor);
   absl::StatusOr<std::unique_ptr<LockBackend>> backend =
-      open_backend(impl->executor.get());
+      open_backend(impl->own_executor.get());
   if (!backend.ok()) return backend.status();
-  impl->backend = *std::move(backend);
-  auto client = LockClient::Create(impl->executor.get(), impl->backend.get(),
-                                   options.owner, options.client);
+  impl->own_backend = *std::move(backend);
+  auto client =
+      LockClient::Create(impl->own_executor.get(), impl->own_backend.get(),
+                         options.owner, options.client);
   if (!client.ok()) return client.status();
-  impl->client = *std::move(client);
-  absl::Status started = impl->shutdown.Start(impl->client.get());
+  impl->own_client = *std::move(client);
+  impl->client = impl->own_client.get();
+  absl::Status started = impl->shutdown.Start(impl->client);
   if (!started.ok()) return started;
   impl->options = std::move(options);
   return std::unique_ptr<Locks>(new Locks(std::move(impl)));
@@ -147,10 +154,19 @@ absl::StatusOr<std::unique_ptr<Locks>> Locks::Open(
                   [&](Executor*) { return std::move(backend); });
 }
 
+std::unique_ptr<Locks> internal::BorrowedLocks::Over(LockClient* client,
+                                                     const EventLog* log) {
+  auto impl = MakeForkSafe<Locks::Impl>();
+  impl->client = client;
+  impl->options.client.lease = ClientAccess::TimingOf(*client);
+  impl->options.client.event_log = log;
+  return std::unique_ptr<Locks>(new Locks(std::move(impl)));
+}
+
 Locks::Locks(std::shared_ptr<Impl> impl) : impl_(std::move(impl)) {}
 
 Locks::~Locks() {
-  if (impl_->IsForked()) return;
+  if (impl_->IsForked() || impl_->own_client == nullptr) return;
   RequestStop();
   impl_->calls.Close();
   internal::LastReleases::Finish(client(), event_log());
@@ -169,14 +185,18 @@ internal::StopListener::~StopListener() {
   locks_->impl_->shutdown.Unlisten(&on_stop_);
 }
 
-LockClient* Locks::client() const { return impl_->client.get(); }
-LockBackend* Locks::backend() const { return impl_->backend.get(); }
+LockClient* Locks::client() const { return impl_->client; }
+LockBackend* Locks::backend() const {
+  return internal::ClientAccess::BackendOf(*impl_->client);
+}
 const EventLog* Locks::event_log() const {
   return impl_->options.client.event_log;
 }
 const LocksOptions& Locks::options() const { return impl_->options; }
 absl::Status Locks::CheckNotForked() const { return impl_->CheckNotForked(); }
-Executor* Locks::executor() const { return impl_->executor.get(); }
+Executor* Locks::executor() const {
+  return internal::ClientAccess::ExecutorOf(*impl_->client);
+}
 
 absl::StatusOr<Lease> Locks::Lock(std::string_view lock,
                                   absl::Duration timeout) {

@@ -69,7 +69,8 @@ absl::StatusOr<internal::RoleStore> FindNoStore(const ElectedOptions& options) {
     return internal::RoleStore();
   return absl::InvalidArgumentError(
       "StartOnOwnLog needs ElectedOptions.open_log, and opens no "
-      "ElectedOptions.store; elect with ElectedOptions.locks, or call Start");
+      "ElectedOptions.store; elect with ElectedOptions.lock_client, or call "
+      "Start");
 }
 
 // Returns a text for an error message. The text names each participant of
@@ -112,6 +113,10 @@ class ElectedRole::Impl : public internal::ForkGuard {
          internal::CheckDuration("drain_timeout", options.drain_timeout,
                                  absl::ZeroDuration(),
                                  absl::InfiniteDuration())}));
+    if (options.locks != nullptr && options.lock_client != nullptr) {
+      status.Update(absl::InvalidArgumentError(
+          "ElectedOptions has both locks and lock_client; set only one"));
+    }
     if (absl::EndsWith(name, internal::kHomeSuffix)) {
       status.Update(absl::InvalidArgumentError(
           absl::StrCat("name is ", internal::Quoted(name),

@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "src/facades/locks/borrowed_locks.h"
 #include "src/facades/locks/stop_listener.h"
 #include "src/facades/role_format.h"
 #include "src/internal/call_gate.h"
@@ -71,10 +72,11 @@ void Election::Inform(Requests* requests) {
 
 absl::Status Election::CheckMayShare() {
   if (!log().is_shared() || check_fence_ == nullptr) return absl::OkStatus();
-  if (options_.locks == nullptr && store_.open_locks == nullptr) {
+  if (options_.locks == nullptr && options_.lock_client == nullptr &&
+      store_.open_locks == nullptr) {
     return absl::InvalidArgumentError(
         "the log is shared, so its candidates need a lease; set "
-        "ElectedOptions.locks");
+        "ElectedOptions.locks or lock_client");
   }
   absl::Status fenced = check_fence_();
   if (fenced.ok()) check_fence_ = nullptr;
@@ -97,6 +99,24 @@ absl::Status Election::SetUpLog(bool create) {
   return exists ? CheckMayShare() : status;
 }
 
+absl::Status Election::SetUpLocks() {
+  if (options_.lock_client != nullptr) {
+    own_locks_ = BorrowedLocks::Over(options_.lock_client, event_log_);
+  } else if (options_.locks == nullptr && store_.open_locks != nullptr) {
+    LocksOptions timing;
+    timing.owner = options_.candidate;
+    timing.client.event_log = event_log_;
+    timing.client.lease.ttl = options_.lease_ttl;
+    const absl::Status valid = timing.client.lease.Validate();
+    if (!valid.ok()) return WithContext("ElectedOptions.lease_ttl", valid);
+    auto opened = store_.open_locks(timing);
+    if (!opened.ok()) return opened.status();
+    own_locks_ = *std::move(opened);
+  }
+  locks_ = own_locks_ != nullptr ? own_locks_.get() : options_.locks;
+  return absl::OkStatus();
+}
+
 absl::Status Election::Start(Term term, Check check, Check check_fence) {
   check_fence_ = std::move(check_fence);
   // Only this call may create the log. Attempt only opens the log, so that a
@@ -107,20 +127,7 @@ absl::Status Election::Start(Term term, Check check, Check check_fence) {
   if (!found.ok() && !may_pass) return found;
   term_ = std::move(term);
   check_ = std::move(check);
-  Locks* locks = options_.locks;
-  if (locks == nullptr && store_.open_locks != nullptr) {
-    LocksOptions timing;
-    timing.owner = options_.candidate;
-    timing.client.event_log = event_log_;
-    timing.client.lease.ttl = options_.lease_ttl;
-    const absl::Status valid = timing.client.lease.Validate();
-    if (!valid.ok()) return WithContext("ElectedOptions.lease_ttl", valid);
-    auto opened = store_.open_locks(timing);
-    if (!opened.ok()) return opened.status();
-    own_locks_ = *std::move(opened);
-    locks = own_locks_.get();
-  }
-  locks_ = locks;
+  if (absl::Status status = SetUpLocks(); !status.ok()) return status;
   {
     const MutexLock lock(&mu_);
     error_ = found.ok() ? Opening() : found;

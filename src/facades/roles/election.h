@@ -140,6 +140,7 @@ class Election {
 
   absl::Status SetUpLog(bool create);
   absl::Status CheckMayShare();
+  absl::Status SetUpLocks();
   void Run(const absl::Status& found);
   bool AwaitStore(absl::Status status);
   void CompeteForLease(Locks* locks);

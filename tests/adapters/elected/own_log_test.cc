@@ -29,11 +29,13 @@
 #include "tests/txn/driver_fixture.h"
 #include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/elected/elected.h"
+#include "trivet/adapters/memory/memory_lock_backend.h"
 #include "trivet/host/completion.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
+#include "trivet/lock/lock_client.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -251,6 +253,66 @@ TEST_F(OwnLogTest, AnIdleRoleStopsAfterItsLoopHasEnded) {
           .value();
   ASSERT_EQ(bank->AwaitServing(kPatience), absl::OkStatus());
   EXPECT_TRUE(bank->Stop());
+}
+
+// The roles take their leases through a client that runs on the loop.
+struct OwnLockClientTest : OwnLogTest {
+  OwnLockClientTest() {
+    options.locks = nullptr;
+    options.lock_client = client.get();
+  }
+
+  MemoryLockBackend backend{&loop};
+  const std::unique_ptr<LockClient> client =
+      LockClient::Create(&loop, &backend, "own client", {}).value();
+};
+
+TEST_F(OwnLockClientTest, AStandbyNamesTheHolderAndTakesOver) {
+  const auto east = StartEast().value();
+  const auto bank = StartBank().value();
+  EXPECT_THAT(Pay(*bank, "a"), HasCommitted());
+  options.standby_refuses = true;
+  const auto next = StartBank().value();
+  RunUntil([&] { return next->IsStandby(); });
+  EXPECT_THAT(Pay(*next, "b").ToString(), HasSubstr("to \"own client\""));
+
+  EXPECT_TRUE(StopAsync(*bank));
+  RunUntil([&] { return next->Health().ok(); });
+  EXPECT_THAT(Pay(*next, "b"), HasCommitted());
+  EXPECT_TRUE(StopAsync(*next) && StopAsync(*east));
+}
+
+TEST_F(OwnLockClientTest, TheClientsOtherLocksOutliveTheRole) {
+  std::future<absl::StatusOr<Lease>> held =
+      client->LockAsync("job", absl::InfiniteDuration(), kFuture);
+  std::future<absl::StatusOr<Lease>> waiting =
+      client->LockAsync("job", absl::InfiniteDuration(), kFuture);
+  auto bank = StartBank().value();
+  RunUntil([&] { return bank->Health().ok(); });
+  EXPECT_TRUE(StopAsync(*bank));
+  bank = nullptr;
+
+  EXPECT_EQ(held.get().value().CheckHeld(), absl::OkStatus());
+  loop.AdvanceBy(absl::Seconds(5));
+  EXPECT_EQ(waiting.get().status(), absl::OkStatus());
+}
+
+TEST_F(OwnLockClientTest, RolesEndWhileTheLoopStandsStill) {
+  auto bank = StartBank().value();
+  RunUntil([&] { return bank->Health().ok(); });
+  auto standby = StartBank().value();
+  RunUntil([&] { return client->Counters().waiting() == 1; });
+  standby = nullptr;
+  bank = nullptr;
+
+  const auto next = StartBank().value();
+  RunUntil([&] { return next->Health().ok(); });
+  EXPECT_TRUE(StopAsync(*next));
+}
+
+TEST_F(OwnLockClientTest, LocksMayNotBeSetToo) {
+  options.locks = locks.get();
+  EXPECT_THAT(StartBank().status().ToString(), HasSubstr("set only one"));
 }
 
 TEST_F(OwnLogTest, ACopyOfTheDataIsRefused) {

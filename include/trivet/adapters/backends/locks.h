@@ -47,6 +47,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 
 namespace internal {
+class BorrowedLocks;
 class StopListener;
 class StopState;
 }  // namespace internal
@@ -246,6 +247,7 @@ class TRIVET_EXPORT Locks {
  private:
   friend class LockedWorker;
   friend class Partitions;
+  friend class internal::BorrowedLocks;
   friend class internal::StopListener;
   struct Impl;
   using BackendOpener =

@@ -47,6 +47,7 @@
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/transport.h"
+#include "trivet/lock/lock_client.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"
 #include "trivet/txn/participant.h"
@@ -192,12 +193,12 @@ struct ElectedOptions {
   // If set, this function opens the role's log, and no log is kept in `store`.
   // It must return kNotFound if the log is missing and `create` is false.
   //
-  // With `open_log`, the election uses `locks` if that is set, and otherwise
-  // `store`, which may be the URL of any lock store. You may leave both `locks`
-  // and `store` unset if only one process at a time can open the log, so that
-  // its LogStore::IsShared is false. The candidate that opens the log is then
-  // elected. In that case, the function must return kFailedPrecondition while
-  // another process has the log open.
+  // With `open_log`, the election uses `locks` or `lock_client` if one is set,
+  // and otherwise `store`, which may be the URL of any lock store. You may
+  // leave all three unset if only one process at a time can open the log, so
+  // that its LogStore::IsShared is false. The candidate that opens the log is
+  // then elected. In that case, the function must return kFailedPrecondition
+  // while another process has the log open.
   //
   // Start calls the function once. The role's thread calls it again before each
   // term. After the term, the role drops its pointer to the log, possibly while
@@ -214,6 +215,11 @@ struct ElectedOptions {
   // CoordinatorClient. By default no front end may call. A listed front end can
   // run any work at any participant.
   std::vector<std::string> callers = {};
+
+  // Like `locks`, for a LockClient on your own executor and backend. Its ttl
+  // and its owner apply, and it must outlive the role. Set at most one of
+  // `locks` and `lock_client`.
+  LockClient* lock_client = nullptr;
 };
 
 // One candidate for a role. This is what ElectedCoordinator and
@@ -294,10 +300,11 @@ class TRIVET_EXPORT ElectedCoordinator final : public ElectedRole {
       RoleNetwork network, std::string name, ElectedOptions elected,
       CoordinatorOptions options = {});
 
-  // Like Start, but `elected.open_log` must be set and `elected.store` must be
-  // empty. Use StartOnOwnLog to avoid loading the stores' client libraries:
-  // Start needs the CMake target trivet::elected, but the rest of this header
-  // needs only trivet::roles.
+  // Opens the role on your own log and transport; see
+  // src/manual/extend/own-adapters.md. It is like Start, but `elected.open_log`
+  // must be set and `elected.store` must be empty. It needs only the CMake
+  // target trivet::roles, which loads no store's client library. Start needs
+  // trivet::elected.
   static absl::StatusOr<std::unique_ptr<ElectedCoordinator>> StartOnOwnLog(
       RoleNetwork network, std::string name, ElectedOptions elected,
       CoordinatorOptions options = {});
