@@ -109,6 +109,7 @@ TEST_F(RocksDbBackupTest, ABackupVerifiesWithoutAChangeAndCanBeRestored) {
   ASSERT_EQ(store_->BackUp(backup_ + "/"), OkStatus());
   ASSERT_EQ(Put("key", "later"), OkStatus());
   EXPECT_THAT(Folders(), ElementsAre("backup", "store"));
+  EXPECT_TRUE(Events().empty());
 
   const FolderImage before = ReadFolder(backup_);
   EXPECT_EQ(Verify(backup_), OkStatus());

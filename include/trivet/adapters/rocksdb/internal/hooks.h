@@ -20,6 +20,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "trivet/adapters/rocksdb/internal/damage.h"
 #include "trivet/adapters/rocksdb/internal/folder.h"
@@ -57,6 +58,8 @@ class RocksDbLogger final : public rocksdb::Logger {
     event.name = "rocksdb_warning";
     if (level == rocksdb::FATAL_LEVEL) event.level = LogEvent::Level::kError;
     if (!log_->Accepts(event.level)) return;
+    // RocksDB warns of these steps, which every checkpoint takes.
+    if (absl::StrContains(format, "] File Deletions ")) return;
     const int count = CountLine();
     if (count > kLinesPerMinute) return;
 
