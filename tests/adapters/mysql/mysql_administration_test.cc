@@ -93,7 +93,8 @@ TEST_P(MysqlAdministrationTest, ACopyThatTakesOverTheAddressIsAnotherServer) {
   // Its id still has the old server's generation.
   EXPECT_THAT(on_the_copy.Move(MysqlRole::kCommitPoint), HasRolledBack());
   EXPECT_EQ(on_the_copy.last_cause, internal::RetryCause::kUnavailable);
-  EXPECT_EQ(on_the_copy.Move(MysqlRole::kCommitPoint), absl::OkStatus());
+  EXPECT_EQ(on_the_copy.MoveAndFinish(MysqlRole::kCommitPoint),
+            absl::OkStatus());
   moved.ExpectMoved(1);
   // The old server knows nothing of this commit, and would answer "abort".
   SetMysqlHook([&](MYSQL*, const std::string* sql, int phase) {
@@ -114,7 +115,7 @@ TEST_P(MysqlAdministrationTest, TheOldPrimaryDoesNotComeBack) {
   StoreClient holder(UrlWith(replica));
   const uint64_t token = TokenOf(holder.Take("job"));
   FailOverTo(replica);
-  ASSERT_EQ(TokenOf(holder.KeepWhenUp("job", absl::Minutes(5))), token);
+  ASSERT_EQ(TokenOf(holder.Keep("job")), token);
   Reboot();
   EXPECT_FALSE(StoreClient(UrlWith(replica)).Take("job").ok());
   EXPECT_EQ(TokenOf(holder.Keep("job")), token);
@@ -201,14 +202,14 @@ TEST_P(MysqlAdministrationTest, TheCallersSettingsAreBoundedAndRestored) {
   bank.my.Must("SET lock_wait_timeout = 77, wait_timeout = 999");
   for (const MysqlRole role : {MysqlRole::kBranch, MysqlRole::kCommitPoint}) {
     const auto look = [&] { EXPECT_EQ(bank.my.Run(waits), "1 60"); };
-    EXPECT_EQ(bank.Move(role, look), absl::OkStatus());
+    EXPECT_EQ(bank.MoveAndFinish(role, look), absl::OkStatus());
     EXPECT_EQ(bank.my.Run(waits), "0 999");
   }
   bank.my.Must(
       "SET sql_select_limit = 0, character_set_results = utf16, autocommit = "
       "0");
   for (const MysqlRole role : {MysqlRole::kBranch, MysqlRole::kCommitPoint})
-    EXPECT_EQ(bank.Move(role), absl::OkStatus());
+    EXPECT_EQ(bank.MoveAndFinish(role), absl::OkStatus());
   bank.my.Must("SET character_set_results = utf8mb4");
   EXPECT_EQ(bank.my.Run("SELECT @@autocommit LIMIT 1"), "0");
   ExpectMoved(4);
@@ -329,7 +330,7 @@ TEST_P(MysqlAdministrationTest, TheManualsTablesSuffice) {
   StoreClient client(mysql.Url());
   EXPECT_GT(TokenOf(client.Take("job")), 0U);
   EXPECT_GT(client.Set("key", 0, "value").value(), 0U);
-  EXPECT_EQ(Bank(*this).Move(), absl::OkStatus());
+  EXPECT_EQ(Bank(*this).MoveAndFinish(), absl::OkStatus());
   EXPECT_EQ(Root("SELECT server_id = @@server_id FROM trivet_primary"), "1");
 }
 

@@ -74,6 +74,15 @@ struct Bank {
       MysqlRole role = MysqlRole::kBranch,
       absl::FunctionRef<void()> more = [] {});
 
+  // Like Move, but also fails if the commit has left a branch to recovery.
+  absl::Status MoveAndFinish(
+      MysqlRole role = MysqlRole::kBranch,
+      absl::FunctionRef<void()> more = [] {}) {
+    absl::Status status = Move(role, more);
+    if (!last_reason.empty()) status.Update(absl::UnknownError(last_reason));
+    return status;
+  }
+
   MysqlSession my;
   Session pg;
   std::unique_ptr<MysqlDatabase> my_db;

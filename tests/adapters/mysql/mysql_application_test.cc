@@ -96,20 +96,21 @@ TEST_P(MysqlApplicationTest, SerializableAndShorterWaitsStay) {
       EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
     });
     const auto look = [&] { EXPECT_EQ(bank.my.Run(kWaits), "2 3 55"); };
-    EXPECT_EQ(bank.Move(role, look), absl::OkStatus());
+    EXPECT_EQ(bank.MoveAndFinish(role, look), absl::OkStatus());
   }
   ExpectMoved(3);
 }
 
 TEST_P(MysqlApplicationTest, AUserWithoutTheDecisionsIsABranchOrCommitsAlone) {
-  ASSERT_EQ(Bank(*this).Move(MysqlRole::kCommitPoint), absl::OkStatus());
+  ASSERT_EQ(Bank(*this).MoveAndFinish(MysqlRole::kCommitPoint),
+            absl::OkStatus());
   MysqlSession(mysql).Must(
       "REVOKE ALL ON shop.* FROM app; GRANT ALL ON account TO app; " +
       SqlAfter("src/manual/stores/mysql.md", "needs fewer rights"));
   CrashBefore("XA COMMIT");
   Bank bank(*this);
   EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
-  EXPECT_EQ(bank.Move(MysqlRole::kCommitPoint), absl::OkStatus());
+  EXPECT_EQ(bank.MoveAndFinish(MysqlRole::kCommitPoint), absl::OkStatus());
   ExpectMoved(3);
   for (const bool is_reset : {true, false}) {
     DatabaseTransaction txn(&bank.all);

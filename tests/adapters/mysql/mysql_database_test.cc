@@ -28,6 +28,7 @@
 #include "tests/support/sqlite_file.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/databases/databases.h"
+#include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/adapters/mysql/mysql_options.h"
 #include "trivet/adapters/postgres/postgres_database.h"
 #include "trivet/adapters/sqlite/sqlite_database.h"
@@ -71,7 +72,7 @@ TEST_P(MysqlDatabaseTest, CommitsInBothRolesWhateverTheServersDefaults) {
     EXPECT_EQ(bank.all.Recover(), absl::OkStatus());
     bank.my.Must("SET innodb_lock_wait_timeout = 77; DO LAST_INSERT_ID(5)");
     for (const MysqlRole role : {kBranch, kCommitPoint}) {
-      const absl::Status status = bank.Move(role, [&] {
+      const absl::Status status = bank.MoveAndFinish(role, [&] {
         EXPECT_LE(std::stoi(bank.my.Run("SELECT @@innodb_lock_wait_timeout")),
                   6);
       });
@@ -150,7 +151,7 @@ TEST_P(MysqlDatabaseTest, AnUnknownXidIsNotFinishedWhileItsConnectionLives) {
             "SELECT count(*) FROM trivet_decision WHERE finished IS NULL"),
         "1");
   });
-  EXPECT_EQ(paused.Move(), absl::OkStatus());
+  EXPECT_EQ(paused.MoveAndFinish(), absl::OkStatus());
   ExpectMoved(1);
 }
 
@@ -188,7 +189,7 @@ TEST(MariaDbTest, ABranchsCommitIsSyncedBeforeItsReply) {
   Bank bank(servers);
   BeforeMysql("XA COMMIT",
               [&](auto...) { before = position("Innodb_lsn_current"); });
-  EXPECT_EQ(bank.Move(), absl::OkStatus());
+  EXPECT_EQ(bank.MoveAndFinish(), absl::OkStatus());
   EXPECT_GT(position("Innodb_lsn_flushed"), before);
 }
 
@@ -345,6 +346,7 @@ TEST_P(MysqlDatabaseTest, ABranchWithoutChangesSurvivesACrash) {
     mysql.Start();
   });
   EXPECT_EQ(txn.CommitOrError(), absl::OkStatus());
+  EXPECT_EQ(internal::TransactionRunner::ReasonOf(txn), "");
   EXPECT_EQ(Root("SELECT COUNT(*) FROM trivet_branch WHERE xid > ''"), "1");
 }
 

@@ -112,7 +112,7 @@ struct MysqlPrepareTest : ::testing::TestWithParam<MysqlServer::Product>,
     };
     bank.my.Must("SET lock_wait_timeout = 77");
     const auto look = [&] { EXPECT_LE(wait(), 6); };
-    EXPECT_EQ(bank.Move(MysqlRole::kBranch, look), absl::OkStatus());
+    EXPECT_EQ(bank.MoveAndFinish(MysqlRole::kBranch, look), absl::OkStatus());
     EXPECT_EQ(wait(), 77);
   }
 
@@ -148,7 +148,7 @@ TEST_P(MysqlPrepareTest, ABranchThatFailsACheckIsRolledBack) {
     SCOPED_TRACE(fault.reason);
     Bank bank(*this);
     // The checks must see a change after they were prepared and have run.
-    ASSERT_EQ(bank.Move(), absl::OkStatus());
+    ASSERT_EQ(bank.MoveAndFinish(), absl::OkStatus());
     EXPECT_THAT(MoveWith(fault, bank).ToString(), HasSubstr(fault.reason));
     ExpectMoved(++moved);
     EndFaults();
@@ -189,7 +189,7 @@ TEST_P(MysqlPrepareTest, NothingIsPreparedOnAnotherServerOrOnAReplica) {
 
 TEST_P(MysqlPrepareTest, AConnectionPreparesItsStatementsOnce) {
   Bank bank(*this);
-  for (int i = 0; i < 3; ++i) EXPECT_EQ(bank.Move(), absl::OkStatus());
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(bank.MoveAndFinish(), absl::OkStatus());
   EXPECT_EQ(CounterOf(mysql, "Com_prepare_sql"), "4");
   EXPECT_EQ(CounterOf(mysql, "Com_execute_sql"), "15");
 }
@@ -271,7 +271,7 @@ TEST(MariaDbPrepareTest, NoIdleTimeoutOverridesTheLimitOfAMinute) {
 
   const auto expect_move = [&](const char* during, const char* after) {
     const auto look = [&] { EXPECT_EQ(bank.my.Run(kTimeouts), during); };
-    EXPECT_EQ(bank.Move(MysqlRole::kBranch, look), absl::OkStatus());
+    EXPECT_EQ(bank.MoveAndFinish(MysqlRole::kBranch, look), absl::OkStatus());
     EXPECT_EQ(bank.my.Run(kTimeouts), after);
   };
   expect_move("60 60 60", "700 800 900");

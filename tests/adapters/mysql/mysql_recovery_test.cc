@@ -198,10 +198,10 @@ TEST_P(MysqlRecoveryTest, ALaggingFailOverIsReported) {
   MysqlOptions both = OptionsFor(mysql);
   both.endpoints.push_back(OptionsFor(replica).endpoints[0]);
   Bank bank(*this, both);
-  ASSERT_EQ(bank.Move(), absl::OkStatus());
+  ASSERT_EQ(bank.MoveAndFinish(), absl::OkStatus());
   AwaitReplica(replica, mysql);
   MysqlSession(replica).Must("STOP REPLICA");
-  for (int i = 0; i < 3; ++i) ASSERT_EQ(bank.Move(), absl::OkStatus());
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(bank.MoveAndFinish(), absl::OkStatus());
   ASSERT_EQ(bank.all.Recover(), absl::OkStatus());
   mysql.Kill();
   Promote(replica);

@@ -93,9 +93,10 @@ struct DatabaseCrashTest : TwoServers, ::testing::WithParamInterface<Fault> {
     if (restarts || stays_down) server.Kill();
     if (restarts) server.Start();
     kill(child, fault == Fault::kKillService ? SIGKILL : SIGCONT);
-    waitpid(child, &status, 0);
+    EXPECT_EQ(waitpid(child, &status, 0), child);
     if (stays_down) server.Start();
-    EXPECT_TRUE(WIFEXITED(status) || fault == Fault::kKillService);
+    EXPECT_TRUE(WIFEXITED(status) || fault == Fault::kKillService)
+        << "signal " << WTERMSIG(status);
     ++runs;
     return WIFEXITED(status) ? WEXITSTATUS(status) : kUnknown;
   }
