@@ -16,7 +16,7 @@ bench_packages="$core_packages libbenchmark-dev nlohmann-json3-dev pkg-config
 ci_packages="$test_packages $release_packages $bench_packages file dpkg-dev
              clang clang-22 clang-format clang-tidy-22 libclang-rt-dev llvm lld
              libclang-22-dev llvm-22-dev flake8 mypy shellcheck
-             libspdlog-dev libuv1-dev librocksdb-dev"
+             libspdlog-dev libuv1-dev libzmq3-dev librocksdb-dev"
 tsan_packages="clang-19 libclang-rt-19-dev llvm-19"
 check_packages="$ci_packages $tsan_packages spin
                 g++-aarch64-linux-gnu g++-s390x-linux-gnu qemu-user-static"
@@ -44,7 +44,7 @@ dev.sh: $1. Please install by hand:
     clang 14 and 19 with their sanitizer run-times, llvm, clang-tidy 19 and 22,
     the headers of clang 22 and LLVM 22, spin,
     Python 3, flake8, mypy, shellcheck, hiredis, libpq, libmariadb, libcurl,
-    OpenSSL, gRPC, protobuf, prometheus-cpp, Boost, libuv and RocksDB
+    OpenSSL, gRPC, protobuf, prometheus-cpp, Boost, libuv, ZeroMQ and RocksDB
 On Debian, as root:
   apt-get install --no-install-recommends $2
 Then run: TRIVET_DEPS=present sh cmake/dev.sh ...

@@ -10,27 +10,25 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/time/time.h"
 #include "gtest/gtest.h"
-#include "leases.h"
 #include "log.h"
 #include "network.h"
 #include "order.h"
+#include "queued_resource.h"
+#include "registers.h"
 #include "seat_tables.h"
-#include "seats.h"
 #include "store.h"
 #include "test_disk.h"
-#include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/log_store.h"
-#include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
-#include "trivet/lock/lock_backend.h"
+#include "trivet/host/versioned_store.h"
+#include "trivet/store/blocking_store.h"
 #include "trivet/testing/conformance/gtest.h"
-#include "trivet/testing/conformance/lock_backend_suite.h"
 #include "trivet/testing/conformance/log_store_suite.h"
 #include "trivet/testing/conformance/pace.h"
 #include "trivet/testing/conformance/resource_suite.h"
 #include "trivet/testing/conformance/transport_suite.h"
+#include "trivet/testing/conformance/versioned_store_suite.h"
 #include "trivet/txn/participant_machine.h"
 #include "trivet/txn/resource.h"
 
@@ -44,14 +42,14 @@ struct OnThreads : Subject {
   kit::Pace pace() const override { return real_time; }
 
   const kit::Pace real_time;
-  const std::unique_ptr<trivet::ThreadExecutor> executor =
-      trivet::ThreadExecutor::Create().value();
 };
 
 // An adapter on a new store. A hook returns true to say that it is supported.
 template <typename Subject, typename Adapter>
 struct OnDisk : OnThreads<Subject> {
-  explicit OnDisk(const char* schema) {
+  using Make = std::unique_ptr<Adapter> (*)(Store);
+
+  OnDisk(const char* schema, Make make_adapter) : make(make_adapter) {
     EXPECT_EQ(Store::Create(path, schema), absl::OkStatus());
     Reopen();
   }
@@ -61,10 +59,7 @@ struct OnDisk : OnThreads<Subject> {
     return true;
   }
 
-  std::unique_ptr<Adapter> Open() {
-    return std::make_unique<Adapter>(this->executor.get(),
-                                     Store::Open(path).value());
-  }
+  std::unique_ptr<Adapter> Open() { return make(Store::Open(path).value()); }
 
   bool Reopen() {
     second = nullptr;
@@ -81,32 +76,37 @@ struct OnDisk : OnThreads<Subject> {
     return second.get();
   }
 
+  const Make make;
   TestDisk disk;
   std::string path = disk.folder() + "/store";
   std::unique_ptr<Adapter> adapter;
   std::unique_ptr<Adapter> second;
 };
 
-struct LeasesSubject : OnDisk<kit::LockBackendSubject, Leases> {
-  LeasesSubject() : OnDisk(Leases::kSchema) {}
+std::unique_ptr<trivet::VersionedStore> MakeRegisters(Store store) {
+  auto registers = std::make_unique<Registers>(std::move(store));
+  return trivet::MakeVersionedStore(std::move(registers)).value();
+}
 
-  trivet::LockBackend* backend() override { return adapter.get(); }
-  trivet::LockBackend* rival() override { return Second(); }
-  trivet::MonotonicTime Now() const override { return executor->Now(); }
-  absl::Duration ttl() const override { return absl::Milliseconds(500); }
+struct RegistersSubject
+    : OnDisk<kit::VersionedStoreSubject, trivet::VersionedStore> {
+  RegistersSubject() : OnDisk(Registers::kSchema, MakeRegisters) {}
+
+  trivet::VersionedStore* store() override { return adapter.get(); }
+  trivet::VersionedStore* rival() override { return Second(); }
   bool Restart() override { return Reopen(); }
   bool RestartWithoutUnsyncedWrites() override {
     CutPower();
     return Reopen();
   }
-  bool Destroy() override {
-    adapter = nullptr;
-    return true;
-  }
 };
 
+std::unique_ptr<Log> MakeLog(Store store) {
+  return std::make_unique<Log>(std::move(store));
+}
+
 struct LogSubject : OnDisk<kit::LogStoreSubject, Log> {
-  LogSubject() : OnDisk(Log::kSchema) {}
+  LogSubject() : OnDisk(Log::kSchema, MakeLog) {}
 
   trivet::LogStore* log() override { return adapter.get(); }
   trivet::LogStore* rival() override { return Second(); }
@@ -122,12 +122,18 @@ struct LogSubject : OnDisk<kit::LogStoreSubject, Log> {
   }
 };
 
+using Seats = QueuedResource<SeatTables>;
+
+std::unique_ptr<Seats> MakeSeats(Store store) {
+  return std::make_unique<Seats>(SeatTables(std::move(store)));
+}
+
 struct SeatsSubject : OnDisk<kit::ResourceSubject, Seats> {
-  SeatsSubject() : OnDisk(SeatTables::kSchema) {}
+  SeatsSubject() : OnDisk(SeatTables::kSchema, MakeSeats) {}
 
   static std::string WorkFor(const std::string& customer,
                              const std::string& seat) {
-    return Order{{0, 1}, customer, {seat}, {seat}}.Encode();
+    return Order{customer, {seat}, {seat}}.Encode();
   }
   std::string NewSeat() { return std::to_string(++last_seat); }
 
@@ -165,21 +171,39 @@ struct SeatsSubject : OnDisk<kit::ResourceSubject, Seats> {
   int last_seat = 0;
 };
 
+// Two processes, of which the second runs every role.
 struct NetworkSubject : OnThreads<kit::TransportSubject> {
-  trivet::Transport* transport() override { return &network; }
-  void Serve(std::string role, Receiver receiver) override {
-    network.Serve(role, std::move(receiver));
+  std::string AddressOf(const std::string& name) const {
+    return "ipc://" + disk.folder() + "/" + name;
+  }
+
+  trivet::Transport* transport() override {
+    if (sender == nullptr)
+      sender = Network::Open(AddressOf("sender"), peers).value();
+    return sender.get();
+  }
+  void Serve(std::string role, Receiver deliver) override {
+    peers.emplace(role, AddressOf("receiver"));
+    receiver->Register(role, std::move(deliver));
   }
   bool StopServing(std::string_view role) override {
-    network.Serve(std::string(role), nullptr);
+    receiver->Unregister(std::string(role));
+    return true;
+  }
+  bool RouteToUnresponsivePeer(std::string_view role) override {
+    peers.emplace(role, AddressOf("nobody"));
     return true;
   }
 
-  Network network{executor.get()};
+  TestDisk disk;
+  Network::Addresses peers;
+  std::unique_ptr<Network> sender;
+  const std::unique_ptr<Network> receiver =
+      Network::Open(AddressOf("receiver"), {}).value();
 };
 
-TRIVET_TEST_CONFORMANCE(OwnLeases, LockBackendSuite,
-                        [] { return std::make_unique<LeasesSubject>(); });
+TRIVET_TEST_CONFORMANCE(OwnRegisters, VersionedStoreSuite,
+                        [] { return std::make_unique<RegistersSubject>(); });
 TRIVET_TEST_CONFORMANCE(OwnLog, LogStoreSuite,
                         [] { return std::make_unique<LogSubject>(); });
 TRIVET_TEST_CONFORMANCE(OwnSeats, ResourceSuite,

@@ -16,12 +16,12 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "order.h"
 #include "store.h"
 #include "trivet/host/log_store.h"
-#include "trivet/lock/fencing_token.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
@@ -32,24 +32,21 @@ class SeatTables {
   using Ids = std::vector<trivet::TxnId>;
 
   // A seat without a row is free. It is reserved while `txn` names a prepared
-  // transaction, and sold once `txn` is NULL. A key is in the same way either
-  // in use by `txn`, or committed. A key that was refused is in `refusals`.
+  // transaction, and sold once `txn` is NULL. A key is in the same way in use
+  // by `txn`, or else has the `answer` of its commit or its refusal.
   //
   // A transaction's id has up to 552 bytes. If your store's keys are shorter,
   // as in LMDB, look the id up by a hash, and never by a prefix.
   static constexpr char kSchema[] = R"(
-      CREATE TABLE head(id BLOB, epoch INTEGER, token TEXT) STRICT;
-      INSERT INTO head VALUES (randomblob(16), 0, '');
+      CREATE TABLE head(id BLOB, epoch INTEGER) STRICT;
+      INSERT INTO head VALUES (randomblob(16), 0);
       CREATE TABLE prepared(txn BLOB PRIMARY KEY, result BLOB) STRICT;
       CREATE TABLE seats(seat TEXT PRIMARY KEY, customer TEXT, txn BLOB) STRICT;
       CREATE INDEX seats_by_txn ON seats(txn);
-      CREATE TABLE keys(key BLOB PRIMARY KEY, content BLOB, result BLOB,
-                        txn BLOB, committed_at INTEGER) STRICT;
+      CREATE TABLE keys(key BLOB PRIMARY KEY, work BLOB, answer BLOB,
+                        is_refused INTEGER, txn BLOB, ended_at INTEGER) STRICT;
       CREATE INDEX keys_by_txn ON keys(txn);
-      CREATE INDEX keys_by_age ON keys(committed_at);
-      CREATE TABLE refusals(key BLOB PRIMARY KEY, content BLOB, reason BLOB,
-                            refused_at INTEGER) STRICT;
-      CREATE INDEX refusals_by_age ON refusals(refused_at);
+      CREATE INDEX keys_by_age ON keys(ended_at);
   )";
 
   // A client may repeat a request for this long, by the time of day. A later
@@ -76,39 +73,32 @@ class SeatTables {
 
   // After a yes, the commit must succeed. So the seats and the key are reserved
   // until then. The key is empty if the transaction has none.
-  absl::StatusOr<Vote> Reserve(trivet::Epoch epoch, const std::string& txn,
+  absl::StatusOr<Vote> Prepare(trivet::Epoch epoch, const std::string& txn,
                                const Resource::KeyedWork& request) {
-    const std::string& key = request.key;
-    const absl::StatusOr<Order> order = Order::Decode(request.work);
-    const std::string content = order.ok() ? order->Content() : request.work;
+    const std::optional<Order> order = Order::Decode(request.work);
     return store_.Transact([&]() -> absl::StatusOr<Vote> {
       if (StoredEpoch() != epoch) return Replaced();
       if (auto vote = VoteIfPrepared(txn)) return *vote;
-      if (order.ok()) {
-        if (auto vote = VoteIfTokenIsStale(order->token)) return *vote;
-      }
-      if (auto vote = VoteIfKeyIsKnown(key, content)) return *vote;
-      if (auto vote = VoteIfKeyWasRefused(key, content)) return *vote;
-      if (!order.ok())
-        return Refuse(request, content, std::string(order.status().message()));
+      if (auto vote = VoteIfKeyIsKnown(request)) return *vote;
+      if (!order.has_value()) return Refuse(request, "the work is no order");
       if (const auto sold = FindSeat(*order, SeatState::kSold))
-        return Refuse(request, content, *sold + " is taken");
-      // The other transaction may still abort, so trivet retries the request.
-      // Waiting here would block the thread that settles that transaction.
+        return Refuse(request, *sold + " is taken");
+      // The other transaction may still abort, so this is no refusal. Waiting
+      // here would block the thread that ends that transaction.
       if (const auto reserved = FindSeat(*order, SeatState::kReserved))
         return Vote::Conflict(*reserved + " is reserved");
-      return Insert(txn, key, *order);
+      return Reserve(txn, request, *order);
     });
   }
 
-  // If `txn` was settled before, no row names it, and nothing changes.
-  absl::Status Settle(trivet::Epoch epoch, const std::string& txn,
-                      trivet::Decision decision) {
+  // If `txn` has ended before, no row names it, and nothing changes.
+  absl::Status Apply(trivet::Epoch epoch, const std::string& txn,
+                     trivet::Decision decision) {
     return store_.Transact([&] {
       if (StoredEpoch() != epoch) return Replaced();
       if (decision == trivet::Decision::kCommit) {
         store_.Run("UPDATE seats SET txn = NULL WHERE txn = ?", {Bytes{txn}});
-        store_.Run("UPDATE keys SET txn = NULL, committed_at = ? WHERE txn = ?",
+        store_.Run("UPDATE keys SET txn = NULL, ended_at = ? WHERE txn = ?",
                    {absl::ToUnixSeconds(absl::Now()), Bytes{txn}});
         RemoveSomeOldKeys();
       } else {
@@ -154,54 +144,28 @@ class SeatTables {
     return Vote::Yes(rows[0][0].string);
   }
 
-  // The token is checked and stored in the transaction that it protects. The
-  // tokens of different locks need one stored token each.
-  //
-  // A stale token is not a refusal. It says nothing about the request, which
-  // the lock's new holder must still be able to book with the same key.
-  std::optional<Vote> VoteIfTokenIsStale(trivet::FencingToken token) {
-    const auto stored =
-        trivet::ParseFencingToken(store_.Get("SELECT token FROM head").string);
-    std::optional<trivet::FencingToken> highest;
-    if (stored.ok()) highest = *stored;
-    const absl::Status admitted = trivet::CheckFence(highest, token);
-    if (!admitted.ok()) return Vote::Failure(std::string(admitted.message()));
-    store_.Run("UPDATE head SET token = ?", {Text{trivet::ToString(token)}});
-    return std::nullopt;
-  }
-
-  std::optional<Vote> VoteIfKeyIsKnown(const std::string& key,
-                                       const std::string& content) {
+  // [keys]
+  std::optional<Vote> VoteIfKeyIsKnown(const Resource::KeyedWork& request) {
     const std::vector<Row> rows = store_.Run(
-        "SELECT txn IS NULL, content, result FROM keys WHERE key = ?",
-        {Bytes{key}});
+        "SELECT txn IS NULL, work, is_refused, answer FROM keys WHERE key = ?",
+        {Bytes{request.key}});
     if (rows.empty()) return std::nullopt;
-    const bool has_committed = rows[0][0].number != 0;
-    if (!has_committed) return Vote::KeyInProgress();
-    if (rows[0][1].string != content) return Vote::OtherWork();
-    return Vote::ReadOnly(rows[0][2].string);
+    const Row& known = rows[0];
+    if (known[0].number == 0) return Vote::KeyInProgress();
+    if (known[1].string != request.work) return Vote::OtherWork();
+    if (known[2].number != 0) return Vote::RepeatedRefusal(known[3].string);
+    return Vote::ReadOnly(known[3].string);
   }
 
-  // [refusal]
-  std::optional<Vote> VoteIfKeyWasRefused(const std::string& key,
-                                          const std::string& content) {
-    const std::vector<Row> rows = store_.Run(
-        "SELECT content, reason FROM refusals WHERE key = ?", {Bytes{key}});
-    if (rows.empty()) return std::nullopt;
-    if (rows[0][0].string != content) return Vote::OtherWork();
-    return Vote::RepeatedRefusal(rows[0][1].string);
-  }
-
-  Vote Refuse(const Resource::KeyedWork& request, const std::string& content,
-              const std::string& reason) {
+  Vote Refuse(const Resource::KeyedWork& request, const std::string& reason) {
     if (!request.stores_refusal) return Vote::Refusal(reason);
-    store_.Run("INSERT INTO refusals VALUES (?, ?, ?, ?)",
-               {Bytes{request.key}, Bytes{content}, Bytes{reason},
+    store_.Run("INSERT INTO keys VALUES (?, ?, ?, TRUE, NULL, ?)",
+               {Bytes{request.key}, Bytes{request.work}, Bytes{reason},
                 absl::ToUnixSeconds(absl::Now())});
     RemoveSomeOldKeys();
     return Vote::StoredRefusal(reason);
   }
-  // [/refusal]
+  // [/keys]
 
   // Returns one of the order's seats that is in `state`.
   std::optional<std::string> FindSeat(const Order& order, SeatState state) {
@@ -216,35 +180,31 @@ class SeatTables {
   }
 
   // The result is stored with the key, so that a repeat gets the same result.
-  Vote Insert(const std::string& txn, const std::string& key,
-              const Order& order) {
-    const std::string result = absl::StrCat("token ", order.token.value);
+  Vote Reserve(const std::string& txn, const Resource::KeyedWork& request,
+               const Order& order) {
+    const std::string result =
+        absl::StrCat("[", absl::StrJoin(order.seats, " "), "]");
     store_.Run("INSERT INTO prepared VALUES (?, ?)",
                {Bytes{txn}, Bytes{result}});
     for (const std::string& seat : order.seats) {
       store_.Run("INSERT INTO seats VALUES (?, ?, ?)",
                  {Text{seat}, Text{order.customer}, Bytes{txn}});
     }
-    if (!key.empty()) {
+    if (!request.key.empty()) {
       store_.Run(
-          "INSERT INTO keys VALUES (?, ?, ?, ?, NULL)",
-          {Bytes{key}, Bytes{order.Content()}, Bytes{result}, Bytes{txn}});
+          "INSERT INTO keys VALUES (?, ?, ?, FALSE, ?, NULL)",
+          {Bytes{request.key}, Bytes{request.work}, Bytes{result}, Bytes{txn}});
     }
     return Vote::Yes(result);
   }
 
-  // Each commit or refusal adds one key and removes up to ten of each kind, so
-  // the removal keeps up without a long transaction.
+  // Each commit or refusal adds one key and removes up to ten, so the removal
+  // keeps up without a long transaction.
   void RemoveSomeOldKeys() {
-    const int64_t oldest = absl::ToUnixSeconds(absl::Now() - kKeyRetention);
     store_.Run(
         "DELETE FROM keys WHERE key IN "
-        "(SELECT key FROM keys WHERE committed_at < ? LIMIT 10)",
-        {oldest});
-    store_.Run(
-        "DELETE FROM refusals WHERE key IN "
-        "(SELECT key FROM refusals WHERE refused_at < ? LIMIT 10)",
-        {oldest});
+        "(SELECT key FROM keys WHERE ended_at < ? LIMIT 10)",
+        {absl::ToUnixSeconds(absl::Now() - kKeyRetention)});
   }
 
   Store store_;

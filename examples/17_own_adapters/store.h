@@ -22,7 +22,9 @@
 #define TRIVET_EXAMPLES_17_OWN_ADAPTERS_STORE_H_
 
 #include <sqlite3.h>
+#include <unistd.h>
 
+#include <cerrno>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -63,8 +65,13 @@ class Store {
     return store.error_;
   }
 
-  // Opens a file that Create has made. Never creates one.
+  // Opens a file that Create has made. Never creates one, because a new log
+  // would forget its decisions, and new leases would issue old tokens again.
   static absl::StatusOr<Store> Open(const std::string& path) {
+    if (access(path.c_str(), F_OK) != 0 && errno == ENOENT) {
+      return absl::NotFoundError(
+          path + " is missing; if it was lost, put it back, and create none");
+    }
     Store store(path, SQLITE_OPEN_READWRITE);
     const Cell tables = store.Get("SELECT count(*) FROM sqlite_schema");
     if (!store.error_.ok()) return store.error_;

@@ -29,7 +29,7 @@ endfunction()
 plant(IGNORES_A_FAILED_COMMIT store.h "if (!error_.ok()) return error_"
       "result.ok()" "return result"
       test_a_failed_commit_of_the_seats_reaches_the_client)
-plant(FORGETS_KEYS seat_tables.h "if (!key.empty()) {"
+plant(FORGETS_KEYS seat_tables.h "if (!request.key.empty()) {"
       "true" "return Vote::Yes(result)"
       test_kills_lose_no_booking_and_repeat_none)
 plant(SELLS_ON_ABORT seat_tables.h "if (decision == trivet::Decision::kCommit) {"
