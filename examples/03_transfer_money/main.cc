@@ -11,103 +11,23 @@
 #include <cstdlib>
 #include <filesystem>
 #include <iostream>
-#include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "account.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/process_log.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
-#include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 
 namespace {
-
-// What a participant changes: one balance. The work of a transaction is a
-// number to add to it, as text.
-//
-// A real account is on a disk, and both a yes and an applied decision are there
-// before they are reported. This one lives as long as the program.
-class Account final : public trivet::Resource {
- public:
-  Account(std::string owner, int balance)
-      : owner_(std::move(owner)), balance_(balance) {}
-
-  void ListPrepared(
-      absl::AnyInvocable<void(absl::StatusOr<std::vector<trivet::TxnId>>) &&>
-          done) override {
-    std::vector<trivet::TxnId> ids;
-    {
-      std::lock_guard lock(mu_);
-      for (const auto& [name, prepared] : prepared_) ids.push_back(prepared.id);
-    }
-    std::move(done)(std::move(ids));
-  }
-
-  // Money that leaves is set aside by a yes: two transfers cannot both count on
-  // it, whatever is decided about them and when.
-  void Prepare(const trivet::TxnId& id, std::string work,
-               absl::AnyInvocable<void(trivet::Vote) &&> done) override {
-    trivet::Vote vote = trivet::Vote::Yes();
-    const int change = std::stoi(work);
-    {
-      std::lock_guard lock(mu_);
-      const int free = balance_ - set_aside_;
-      if (prepared_.count(id.ToString()) > 0) {
-        // Asked again: what was promised stays promised.
-      } else if (free + change < 0) {
-        vote = trivet::Vote::Refusal(owner_ + " has " + std::to_string(free));
-      } else {
-        prepared_[id.ToString()] = {id, change};
-        if (change < 0) set_aside_ -= change;
-      }
-    }
-    std::move(done)(std::move(vote));
-  }
-
-  // A decision for an id that is not prepared was carried out before.
-  void Apply(const trivet::TxnId& id, trivet::Decision decision,
-             std::string /*work*/,
-             absl::AnyInvocable<void(absl::Status) &&> done) override {
-    {
-      std::lock_guard lock(mu_);
-      const auto prepared = prepared_.find(id.ToString());
-      if (prepared != prepared_.end()) {
-        const int change = prepared->second.change;
-        if (change < 0) set_aside_ += change;
-        if (decision == trivet::Decision::kCommit) balance_ += change;
-        prepared_.erase(prepared);
-      }
-    }
-    std::move(done)(absl::OkStatus());
-  }
-
-  int balance() {
-    std::lock_guard lock(mu_);
-    return balance_;
-  }
-
- private:
-  struct Prepared {
-    trivet::TxnId id;
-    int change;
-  };
-
-  const std::string owner_;
-  std::mutex mu_;
-  int balance_;
-  int set_aside_ = 0;
-  std::map<std::string, Prepared> prepared_;
-};
 
 // Ends the program if `result` is an error, else gives its value.
 template <typename T>

@@ -139,14 +139,17 @@ class Account {
   }
 
   trivet::Vote Prepare(const std::string& work) {
+    if (is_locked_) return trivet::Vote::Conflict("another transfer runs");
     const int then = balance_ + std::stoi(work);
     std::cout << name_ << " would have " << then << ", and votes "
               << (then < 0 ? "no\n" : "yes\n");
     if (then < 0) return trivet::Vote::Refusal("insufficient funds");
+    is_locked_ = true;
     return trivet::Vote::Yes();
   }
 
   void Apply(Decision decision, const std::string& work) {
+    is_locked_ = false;
     if (decision == Decision::kCommit) balance_ += std::stoi(work);
     std::cout << name_
               << (decision == Decision::kCommit ? " has " : " is back at ")
@@ -157,6 +160,7 @@ class Account {
   const PeerId self_;
   const std::string name_;
   int balance_;
+  bool is_locked_ = false;  // From a yes until its decision.
   Log log_;
   ParticipantMachine machine_;
   const trivet::MonotonicTime now_;

@@ -18,23 +18,19 @@
 #include <filesystem>
 #include <future>
 #include <iostream>
-#include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
-#include <vector>
 
-#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "stock.h"
 #include "stream_transport.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/process_log.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
-#include "trivet/txn/resource.h"
 
 namespace {
 
@@ -46,63 +42,6 @@ T OrDie(absl::StatusOr<T> result) {
   }
   return *std::move(result);
 }
-
-// A number that a transaction takes something from, as long as there is enough.
-// (A real one keeps it, and what is promised, on a disk.)
-class Stock final : public trivet::Resource {
- public:
-  Stock(std::string name, int left) : name_(std::move(name)), left_(left) {}
-
-  void ListPrepared(
-      absl::AnyInvocable<void(absl::StatusOr<std::vector<trivet::TxnId>>) &&>
-          done) override {
-    std::vector<trivet::TxnId> ids;
-    {
-      std::lock_guard lock(mu_);
-      for (const auto& [id, taken] : promised_) ids.push_back(id);
-    }
-    std::move(done)(std::move(ids));
-  }
-
-  void Prepare(const trivet::TxnId& id, std::string work,
-               absl::AnyInvocable<void(trivet::Vote) &&> done) override {
-    trivet::Vote vote = trivet::Vote::Yes();
-    const int wanted = std::stoi(work);
-    {
-      std::lock_guard lock(mu_);
-      if (promised_.count(id) == 0) {
-        if (wanted > left_) {
-          vote = trivet::Vote::Refusal("the " + name_ + " has " +
-                                       std::to_string(left_) + " left");
-        } else {
-          promised_[id] = wanted;
-          left_ -= wanted;
-        }
-      }
-    }
-    std::move(done)(std::move(vote));
-  }
-
-  void Apply(const trivet::TxnId& id, trivet::Decision decision,
-             std::string /*work*/,
-             absl::AnyInvocable<void(absl::Status) &&> done) override {
-    {
-      std::lock_guard lock(mu_);
-      const auto promised = promised_.find(id);
-      if (promised != promised_.end()) {
-        if (decision == trivet::Decision::kAbort) left_ += promised->second;
-        promised_.erase(promised);
-      }
-    }
-    std::move(done)(absl::OkStatus());
-  }
-
- private:
-  const std::string name_;
-  std::mutex mu_;
-  int left_;
-  std::map<trivet::TxnId, int> promised_;
-};
 
 // The process that keeps the stocks, until the shop hangs up.
 int RunStocks(int socket, const std::filesystem::path& directory) {
@@ -120,9 +59,10 @@ int RunStocks(int socket, const std::filesystem::path& directory) {
       executor.get(), &net, warehouse_log.get(), &goods, "warehouse", options));
   const auto till = OrDie(trivet::Participant::Open(
       executor.get(), &net, till_log.get(), &vouchers, "till", options));
-  net.Serve("warehouse",
-            [&](trivet::Envelope e) { warehouse->Receive(std::move(e)); });
-  net.Serve("till", [&](trivet::Envelope e) { till->Receive(std::move(e)); });
+  net.Register("warehouse",
+               [&](trivet::Envelope e) { warehouse->Receive(std::move(e)); });
+  net.Register("till",
+               [&](trivet::Envelope e) { till->Receive(std::move(e)); });
   net.Start();
   net.WaitForEnd();
   net.Stop();  // Before the roles that it serves are destroyed.
@@ -138,7 +78,8 @@ int RunShop(int socket, const std::filesystem::path& directory) {
   options.event_log = trivet::ProcessLog();
   const auto shop = OrDie(trivet::Coordinator::Open(
       executor.get(), &net, log.get(), "shop", options));
-  net.Serve("shop", [&](trivet::Envelope e) { shop->Receive(std::move(e)); });
+  net.Register("shop",
+               [&](trivet::Envelope e) { shop->Receive(std::move(e)); });
   net.Start();
 
   int committed = 0;

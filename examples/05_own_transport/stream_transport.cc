@@ -78,8 +78,14 @@ StreamTransport::~StreamTransport() {
   close(socket_);
 }
 
-void StreamTransport::Serve(std::string role, Receiver receiver) {
-  receivers_[std::move(role)] = std::move(receiver);
+void StreamTransport::Register(const std::string& role, Receiver receiver) {
+  std::lock_guard lock(receivers_mu_);
+  receivers_[role] = std::move(receiver);
+}
+
+void StreamTransport::Unregister(const std::string& role) {
+  std::lock_guard lock(receivers_mu_);
+  receivers_.erase(role);
 }
 
 void StreamTransport::Start() {
@@ -129,6 +135,7 @@ void StreamTransport::Write() {
 
 void StreamTransport::Read() {
   while (std::optional<trivet::Envelope> envelope = ReadEnvelope()) {
+    std::lock_guard lock(receivers_mu_);
     const auto receiver = receivers_.find(envelope->to);
     if (receiver != receivers_.end()) {
       receiver->second(*std::move(envelope));

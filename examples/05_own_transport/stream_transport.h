@@ -16,26 +16,29 @@
 #include <condition_variable>
 #include <cstddef>
 #include <deque>
-#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
 
+#include "absl/functional/any_invocable.h"
 #include "trivet/host/transport.h"
 
 class StreamTransport final : public trivet::Transport {
  public:
-  using Receiver = std::function<void(trivet::Envelope)>;
+  using Receiver = absl::AnyInvocable<void(trivet::Envelope) const>;
 
   // Takes over `socket`, a connected stream socket.
   explicit StreamTransport(int socket);
   ~StreamTransport() override;
 
-  // Brings what arrives for a role to its receiver, on the reading thread. Call
-  // it before Start().
-  void Serve(std::string role, Receiver receiver);
+  // Brings what arrives for a role to its receiver, on the reading thread.
+  // Unregister waits for a running receiver. With these two methods, a role
+  // from StartOnOwnLog registers itself.
+  void Register(const std::string& role, Receiver receiver);
+  void Unregister(const std::string& role);
+
   void Start();
 
   // Breaks the connection and waits for both threads: from then on no receiver
@@ -56,9 +59,11 @@ class StreamTransport final : public trivet::Transport {
   std::optional<trivet::Envelope> ReadEnvelope();
 
   const int socket_;
-  std::map<std::string, Receiver> receivers_;
   std::thread writer_;
   std::thread reader_;
+
+  std::mutex receivers_mu_;  // Guards `receivers_`, and is held while one runs.
+  std::map<std::string, Receiver> receivers_;
 
   std::mutex mu_;  // Guards the members below.
   std::condition_variable changed_;

@@ -58,8 +58,7 @@ absl::StatusOr<std::string> Reserve(SqlSession& sql, const std::string& work) {
                                                : "out of stock");
     }
     // Those orders may still be cancelled, so this one is tried again.
-    if (wanted > left)
-      return absl::UnavailableError("other orders hold " + item);
+    if (wanted > left) return absl::AbortedError("other orders hold " + item);
     sql.Run("UPDATE item SET held = held + $2 WHERE name = $1", change);
     absl::StrAppend(&result, " ", item, "=", left - wanted);
   }

@@ -90,7 +90,7 @@ class Streams final : public TransportSubject {
   Streams(int near, int far) : near_(near), far_(far) {}
 
   void Serve(std::string role, Receiver receiver) override {
-    far_.Serve(std::move(role), std::move(receiver));
+    far_.Register(role, std::move(receiver));
   }
   Transport* transport() override {
     if (!std::exchange(started_, true)) {
@@ -100,8 +100,8 @@ class Streams final : public TransportSubject {
     return &near_;
   }
   Pace pace() const override { return pace_; }
-  bool StopServing(std::string_view) override {
-    far_.Stop();
+  bool StopServing(std::string_view role) override {
+    far_.Unregister(std::string(role));
     return true;
   }
 

@@ -1,5 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 # The code that the modules' guides show.
+
+# The tests run the SQL of this page, and not a copy of it.
+set(page ${PROJECT_SOURCE_DIR}/src/manual/start/first-request.md)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
+file(READ ${page} text)
+if(NOT text MATCHES "```cpp\n(.*)\nauto OpenAccount(.*)\nint main")
+  message(FATAL_ERROR "${page} has no program with OpenAccount")
+endif()
+file(CONFIGURE OUTPUT page/first_request.h @ONLY
+     CONTENT "#pragma once\n${CMAKE_MATCH_1}\ninline auto OpenAccount${CMAKE_MATCH_2}")
+add_library(first_request INTERFACE)
+target_include_directories(first_request SYSTEM INTERFACE ${CMAKE_CURRENT_BINARY_DIR}/page)
+
 set(sources "")
 set(deps trivet::trivet)
 if(TARGET trivet_ring)
@@ -15,6 +28,7 @@ if(TARGET trivet_sqlite)
   endif()
   if(TARGET trivet_elected)
     list(APPEND sources service_guide_test.cc trace_guide_test.cc)
+    list(APPEND deps first_request)
   endif()
   if(TARGET trivet_cli_txn)
     list(APPEND sources lock_runbook_test.cc service_runbook_test.cc)
@@ -31,6 +45,12 @@ if(sources MATCHES runbook)
   target_compile_definitions(guides_test
                              PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>")
   add_dependencies(guides_test trivet_cli)
+endif()
+
+if(TARGET trivet_testkit AND TARGET trivet_elected AND TARGET trivet_sqlite
+   AND TARGET trivet_embed)
+  trivet_test(NAME templates_test SOURCES templates_test.cc
+              DEPS trivet::trivet trivet::testkit first_request)
 endif()
 
 # Alone, because it shows that these two components suffice.

@@ -65,11 +65,13 @@ class Account : public Resource {
     if (amount == 0) return Vote::ReadOnly();
     const std::scoped_lock lock(mu_);
     if (prepared_.count(id) > 0) return Vote::Yes();  // A repeated call.
-    int64_t available = balance_;
-    for (const auto& [other, pending] : prepared_) {
-      if (pending < 0) available += pending;
-    }
-    if (available + amount < 0) return Vote::Refusal("insufficient funds");
+    // The balance after this work, at worst and at best.
+    int64_t least = balance_ + amount;
+    int64_t most = least;
+    for (const auto& [other, pending] : prepared_)
+      (pending < 0 ? least : most) += pending;
+    if (most < 0) return Vote::Refusal("insufficient funds");
+    if (least < 0) return Vote::Conflict("it depends on pending branches");
     prepared_[id] = amount;
     return Vote::Yes();
   }

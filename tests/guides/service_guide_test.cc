@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "first_request.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/temp_dir.h"
@@ -16,36 +17,6 @@
 namespace trivet {
 namespace service_guide_test {
 namespace {
-
-// The work is a number of cents to add, such as "-40". A debit is held from the
-// vote until the decision.
-std::unique_ptr<SqliteResource> OpenAccount(const std::string& path) {
-  SqliteResourceOptions options;
-  options.create = true;
-  options.schema =
-      "CREATE TABLE IF NOT EXISTS account AS SELECT 100 AS cents, 0 AS held";
-  options.reserve = [](SqlSession& sql,
-                       const std::string& work) -> absl::StatusOr<std::string> {
-    const SqlValue cents = SqlValue::Numeric(work);
-    if (cents.type != SqlValue::kInteger)
-      return absl::InvalidArgumentError("not an amount: " + work);
-    const auto rows = sql.Run(
-        "UPDATE account SET held = held - min($1, 0) "
-        "WHERE cents - held + $1 >= 0 RETURNING cents + $1",
-        {cents});
-    if (rows.empty()) return absl::FailedPreconditionError("no funds");
-    return rows[0][0].text;  // The result.
-  };
-  options.confirm = [](SqlSession& sql, const std::string& work) {
-    sql.Run("UPDATE account SET cents = cents + $1, held = held + min($1, 0)",
-            {SqlValue::Numeric(work)});
-  };
-  options.cancel = [](SqlSession& sql, const std::string& work) {
-    sql.Run("UPDATE account SET held = held + min($1, 0)",
-            {SqlValue::Numeric(work)});
-  };
-  return SqliteResource::Open(path, options).value();
-}
 
 // [request]
 std::string Pay(ElectedCoordinator& bank, const std::string& request_id,

@@ -25,6 +25,7 @@
 #include "tests/servers/postgres_server.h"
 #include "tests/support/file_resource.h"
 #include "tests/support/real_time.h"
+#include "tests/support/resource_calls.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/elected/elected.h"
@@ -46,12 +47,13 @@ std::unique_ptr<PostgresResource> OpenAccount(const std::string& url) {
   const SqlWork add =
       [](SqlSession& sql,
          const std::string& cents) -> absl::StatusOr<std::string> {
-    const auto rows = sql.Run(
-        "UPDATE account SET cents = cents + $1 WHERE cents + $1 >= 0 "
-        "RETURNING cents",
-        {cents});
-    if (rows.empty()) return absl::FailedPreconditionError("no funds");
-    return rows[0][0].text;  // The result.
+    // The UPDATE waits for any branch that has changed the row.
+    const auto row = sql.RunForOneRow(
+        "UPDATE account SET cents = cents + $1 RETURNING cents", {cents});
+    if (!row.ok()) return row.status();
+    if (row->front().number().value() < 0)
+      return absl::FailedPreconditionError("no funds");
+    return row->front().text;  // The result.
   };
   PostgresResourceOptions tuning;
   tuning.connections = 8;  // `add` is thread-safe.
@@ -113,6 +115,20 @@ TEST_F(ElectedStoresTest, ARoleOpensAgainAfterAFailedWrite) {
   }
   EXPECT_THAT(Pay(*bank, "b"), ::testing::ElementsAre("99998", "100002"));
   EXPECT_EQ(ids.Of("b").number.epoch, ids.Of("a").number.epoch + 2);
+}
+
+TEST_F(ElectedStoresTest, TheGuidesAccountRefusesOnlyWhatCannotSucceed) {
+  Session(server).Run(kAccountSchema);
+  const auto account = OpenAccount(Url("postgres"));
+  ASSERT_EQ(account->Fence("east", 1), absl::OkStatus());
+  ASSERT_EQ(VoteOf(*account, 1, "500").kind, Vote::kYes);
+  const Vote early = VoteOf(*account, 2, "-100500");
+  EXPECT_EQ(early.kind, Vote::kNo);
+  EXPECT_FALSE(early.is_refusal) << early.reason;
+
+  ASSERT_EQ(Finish(*account, 1, Decision::kCommit), absl::OkStatus());
+  EXPECT_TRUE(VoteOf(*account, 3, "-100501").is_refusal);
+  EXPECT_EQ(VoteOf(*account, 4, "-100500").result, "0");
 }
 
 TEST_F(ElectedStoresTest, RequestsApplyOnceAcrossASynchronousFailOver) {

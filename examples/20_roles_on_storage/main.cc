@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// All three modules on a key-value store of your own. embed::Storage turns each
+// node's store into the logs and the resource of its roles, and into locks.
+//
+// Both nodes run in this process. For several processes, replace
+// InProcessTransport with your own Transport, such as network.h of example 17.
+//
+//   $ ./roles_on_storage
+//   restock-1: committed
+//   order-1: committed
+//   order-1: committed
+//   order-2: refused, because tea is sold out
+
+#include <iostream>
+#include <map>
+#include <memory>
+#include <sstream>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "map_store.h"
+#include "trivet/adapters/elected/elected.h"
+#include "trivet/adapters/inprocess/inprocess_transport.h"
+#include "trivet/adapters/thread/thread_executor.h"
+#include "trivet/embed.h"
+#include "trivet/ring.h"
+
+namespace {
+
+constexpr absl::Duration kTimeout = absl::Minutes(1);
+
+// The work is a list of "ITEM CHANGE". trivet locks each row that this function
+// uses, and remembers each request's key with its result or its refusal.
+absl::StatusOr<std::string> ChangeStock(trivet::embed::Rows& rows,
+                                        const std::string& work) {
+  std::istringstream words(work);
+  std::string item;
+  int change = 0;
+  while (words >> item >> change) {
+    const int left = std::stoi(rows.Get(item).value_or("0")) + change;
+    if (left < 0) return absl::FailedPreconditionError(item + " is sold out");
+    rows.Put(item, std::to_string(left));
+  }
+  return "";
+}
+
+// [node]
+struct Node {
+  Node(const trivet::RoleNetwork& network, const std::string& name) {
+    storage = trivet::embed::Storage::Open(&store).value();
+    resource = storage->NewResource(name, ChangeStock);
+    trivet::ElectedOptions options;
+    options.open_log = [this](const std::string& log, bool /*create*/) {
+      return storage->NewLog(log);
+    };
+    participant = trivet::ElectedParticipant::StartOnOwnLog(
+                      network, name, resource.get(), options)
+                      .value();
+    coordinator = trivet::ElectedCoordinator::StartOnOwnLog(
+                      network, name + "-desk", options)
+                      .value();
+  }
+
+  // These are destroyed from the last to the first, which is a clean stop.
+  MapStore store;
+  std::unique_ptr<trivet::embed::Storage> storage;
+  std::unique_ptr<trivet::Resource> resource;
+  std::unique_ptr<trivet::ElectedParticipant> participant;
+  std::unique_ptr<trivet::ElectedCoordinator> coordinator;
+};
+// [/node]
+
+// A request has at most one branch for each node. Do not change the ring once
+// the nodes have data; src/manual/ring/move-data.md says why.
+std::vector<trivet::Branch> Divide(const std::map<std::string, int>& changes,
+                                   const trivet::HashRing& ring) {
+  std::map<std::string, std::string> work_by_node;
+  for (const auto& [item, change] : changes)
+    absl::StrAppend(&work_by_node[ring.Lookup(item).id], item, " ", change,
+                    " ");
+  std::vector<trivet::Branch> branches;
+  branches.reserve(work_by_node.size());
+  for (const auto& [node, work] : work_by_node)
+    branches.push_back({node, work});
+  return branches;
+}
+
+void Commit(const Node& node, const std::string& key,
+            const std::vector<trivet::Branch>& branches) {
+  const absl::Status status =
+      node.coordinator->Commit(key, branches, kTimeout).status();
+  const absl::Status refusal = trivet::RefusalOf(status);
+  if (status.ok()) {
+    std::cout << key << ": committed\n";
+  } else if (!refusal.ok()) {
+    std::cout << key << ": refused, because " << refusal.message() << "\n";
+  } else {
+    std::cout << key << ": repeat it with this key, after " << status << "\n";
+  }
+}
+
+}  // namespace
+
+// NOLINTNEXTLINE(bugprone-exception-escape): an error of value() ends it.
+int main() {
+  const auto executor = trivet::ThreadExecutor::Create().value();
+  trivet::InProcessTransport transport(executor.get());
+  const trivet::RoleNetwork network(executor.get(), &transport);
+  const Node east(network, "east");
+  const Node west(network, "west");
+  const trivet::HashRing ring =
+      trivet::HashRing::Builder().Add("east").Add("west").Build().value();
+
+  // [locks]
+  const auto registers = east.storage->NewRegisters();
+  trivet::CasLockBackend backend(executor.get(), registers.get());
+  const auto locks =
+      trivet::LockClient::Create(executor.get(), &backend, "east", {}).value();
+  // [/locks]
+  {
+    const trivet::Lease lease = locks->Lock("restock", kTimeout).value();
+    Commit(east, "restock-1", Divide({{"tea", 3}, {"cups", 9}}, ring));
+  }
+
+  // Any node's coordinator takes any request, and a repeat changes nothing.
+  const auto order = Divide({{"tea", -2}, {"cups", -1}}, ring);
+  Commit(east, "order-1", order);
+  Commit(west, "order-1", order);
+  Commit(west, "order-2", order);
+}
