@@ -6,8 +6,8 @@
 // Storage to set up coordinators, participants or locks yourself. Cluster and
 // Host do that for you, and need no Storage.
 //
-// A role that you open yourself cannot exchange messages with a Host. It stops
-// after a failed write, and you must open it again.
+// src/manual/extend/own-adapters.md shows how to open roles on a Storage. Such
+// a role cannot exchange messages with a Host.
 //
 // If a write to the store fails, all calls of these objects fail with
 // kUnavailable until trivet has repeated that write successfully. If an append
