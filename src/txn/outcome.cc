@@ -117,7 +117,10 @@ bool Outcome::IsMistake() const {
 }
 
 std::string Outcome::Explanation() const {
-  std::string text = ReasonWithCause(cause, reason);
+  // The text of a repeated refusal recommends a new key. If a part of the
+  // request has committed, a new key would apply that part twice.
+  const bool omits_cause = key_has_committed && cause == Vote::kRepeatedRefusal;
+  std::string text = omits_cause ? reason : ReasonWithCause(cause, reason);
   if (no_voter.empty()) return text;
   return absl::StrCat("participant ", Quoted(no_voter), ": ", text);
 }

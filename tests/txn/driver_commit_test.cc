@@ -16,6 +16,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/internal/backoff.h"
+#include "src/txn/outcome.h"
 #include "tests/txn/driver_fixture.h"
 #include "trivet/host/transport.h"
 #include "trivet/txn/coordinator.h"
@@ -51,6 +52,19 @@ TEST(DriverCommitTest, AbortsWithTheReasonOfANo) {
   EXPECT_THAT(world.shards["a"].resource.aborted, ElementsAre(answer.id()));
   EXPECT_THAT(world.shards["a"].resource.committed, IsEmpty());
   EXPECT_THAT(world.shards["b"].resource.prepared, IsEmpty());
+}
+
+TEST(DriverCommitTest, NoNewKeyIsRecommendedIfAPartHasCommitted) {
+  internal::Outcome outcome;
+  outcome.decision = Decision::kAbort;
+  outcome.is_refusal = true;
+  outcome.cause = Vote::kRepeatedRefusal;
+  outcome.reason = "no funds";
+  EXPECT_THAT(outcome.ToStatus().ToString(), HasSubstr("needs a new key"));
+  outcome.key_has_committed = true;
+  EXPECT_EQ(
+      outcome.ToStatus(),
+      absl::AlreadyExistsError("an earlier request has committed: no funds"));
 }
 
 TEST(DriverCommitTest, RunsOneBranchLikeAnyNumber) {
