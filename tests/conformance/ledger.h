@@ -298,6 +298,9 @@ class LedgerSubject : public testing::ResourceSubject {
   std::pair<std::string, std::string> NewConflictingWorkPair() override {
     return {"row", "row"};
   }
+  std::pair<std::string, std::string> NewDependentWorkPair() override {
+    return {"row", "row"};
+  }
   int CountDone() override {
     return static_cast<int>(store_.tables.committed.size());
   }

@@ -430,7 +430,8 @@ TEST(LyingResources, AreCaughtByWhatTheyBreak) {
                   "AppliedAgainChangesNothing", "AnAbortOutlivesARestart",
                   "TheLongestIdsStayApart", "TheLargestNumbersStayApart"));
   EXPECT_THAT(Broken<GivesNothingBack>(),
-              ElementsAre("AnAbortGivesBackWhatWasReserved"));
+              ElementsAre("AnAbortGivesBackWhatWasReserved",
+                          "AReservationCausesNoRefusal"));
   EXPECT_THAT(Broken<CommitsAgain>(), ElementsAre("AppliedAgainChangesNothing",
                                                   "ACommitOutlivesARestart"));
   EXPECT_THAT(

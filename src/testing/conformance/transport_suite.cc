@@ -153,7 +153,13 @@ Finding SendDoesNotWaitForAReceiver(TransportSubject& subject) {
   trial.Await([&] { return state->all_sent; }, "Send waited for a receiver");
   trial.pace().Update([&] { state->released = true; });
   sender.join();
-  if (trial.ok() && !trial.pace().Await([&] { return state->received; })) {
+  // The transport may have dropped them all, for example while it connected.
+  const auto has_arrived = [&] {
+    transport->Send({"a", "b", "1"});
+    return trial.pace().AwaitFor(absl::Milliseconds(100),
+                                 [&] { return state->received; });
+  };
+  if (trial.ok() && !trial.Retry(has_arrived)) {
     internal::NoteWhyNotDelivered(*transport, {"a", "b", "1"}, *trial.record());
     trial.Expect(false, "nothing was received");
   }
