@@ -50,13 +50,22 @@ absl::StatusOr<std::string> ChangeStock(trivet::embed::Rows& rows,
 }
 
 // [node]
+// Call this once, when you set up a node. An ordinary start creates no log, and
+// so fails on an empty store, such as a disk that is not mounted yet.
+void CreateLogs(MapStore* store, const std::string& name) {
+  const auto storage = trivet::embed::Storage::Open(store).value();
+  for (const std::string& role : {name, name + "-desk"})
+    const auto log = storage->OpenLog(role, /*create=*/true).value();
+}
+
 struct Node {
-  Node(const trivet::RoleNetwork& network, const std::string& name) {
-    storage = trivet::embed::Storage::Open(&store).value();
+  Node(MapStore* store, const std::string& name,
+       const trivet::RoleNetwork& network) {
+    storage = trivet::embed::Storage::Open(store).value();
     resource = storage->NewResource(name, ChangeStock);
     trivet::ElectedOptions options;
-    options.open_log = [this](const std::string& log, bool /*create*/) {
-      return storage->NewLog(log);
+    options.open_log = [this](const std::string& role, bool create) {
+      return storage->OpenLog(role, create);
     };
     participant = trivet::ElectedParticipant::StartOnOwnLog(
                       network, name, resource.get(), options)
@@ -67,7 +76,6 @@ struct Node {
   }
 
   // These are destroyed from the last to the first, which is a clean stop.
-  MapStore store;
   std::unique_ptr<trivet::embed::Storage> storage;
   std::unique_ptr<trivet::Resource> resource;
   std::unique_ptr<trivet::ElectedParticipant> participant;
@@ -111,16 +119,23 @@ int main() {
   const auto executor = trivet::ThreadExecutor::Create().value();
   trivet::InProcessTransport transport(executor.get());
   const trivet::RoleNetwork network(executor.get(), &transport);
-  const Node east(network, "east");
-  const Node west(network, "west");
+  MapStore east_store;
+  MapStore west_store;
+  CreateLogs(&east_store, "east");
+  CreateLogs(&west_store, "west");
+  const Node east(&east_store, "east", network);
+  const Node west(&west_store, "west", network);
   const trivet::HashRing ring =
       trivet::HashRing::Builder().Add("east").Add("west").Build().value();
 
   // [locks]
   const auto registers = east.storage->NewRegisters();
   trivet::CasLockBackend backend(executor.get(), registers.get());
+  trivet::LockClientOptions options;
+  options.event_log = trivet::ProcessLog();
   const auto locks =
-      trivet::LockClient::Create(executor.get(), &backend, "east", {}).value();
+      trivet::LockClient::Create(executor.get(), &backend, "east", options)
+          .value();
   // [/locks]
   {
     const trivet::Lease lease = locks->Lock("restock", kTimeout).value();

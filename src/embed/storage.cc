@@ -41,7 +41,10 @@ Storage::Storage(std::unique_ptr<LocalTransactions> local)
 // may still call this Storage.
 Storage::~Storage() { local_->Close(); }
 
-std::unique_ptr<LogStore> Storage::NewLog(std::string name) {
+absl::StatusOr<std::unique_ptr<LogStore>> Storage::OpenLog(std::string name,
+                                                           bool create) {
+  const absl::Status found = FindLog(*local_->core(), name, create);
+  if (!found.ok()) return found;
   return MakeLog(local_->core(), std::move(name));
 }
 

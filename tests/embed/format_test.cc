@@ -84,11 +84,13 @@ TEST_F(EmbedFormatTest, TheGoldenStoreOpensWithAllOfItsData) {
   EXPECT_NE(Audit(71, 44), "");
 
   std::string records;
-  const auto epoch = storage_->NewLog("p")->Claim(
-      0, [&](LogIndex index, std::string_view record) {
-        records.append(std::to_string(index)).append(record);
-        return absl::OkStatus();
-      });
+  const auto epoch =
+      storage_->OpenLog("p", /*create=*/false)
+          .value()
+          ->Claim(0, [&](LogIndex index, std::string_view record) {
+            records.append(std::to_string(index)).append(record);
+            return absl::OkStatus();
+          });
   EXPECT_EQ(epoch.value_or(0), 4U);
   EXPECT_EQ(records, "255a256b");
 

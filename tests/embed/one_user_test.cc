@@ -75,7 +75,8 @@ TEST(OneUserTest, EachUserExcludesAllOthersUntilItIsDestroyed) {
 
 TEST(OneUserTest, ALogThatOutlivesItsStorageKeepsTheStoreInUse) {
   TestStore store;
-  auto log = Storage::Open(&store).value()->NewLog("bank");
+  auto log =
+      Storage::Open(&store).value()->OpenLog("bank", /*create=*/true).value();
   ExpectInUse(&store);
   log = nullptr;
   EXPECT_EQ(Storage::Open(&store).status(), absl::OkStatus());

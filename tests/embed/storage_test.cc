@@ -190,6 +190,17 @@ TEST_F(StorageTest, TheWorksAbortedIsAConflictAndNoFailure) {
   EXPECT_EQ(vote.obstacle, Vote::kConflict);
 }
 
+TEST_F(StorageTest, ALogIsCreatedOnlyOnRequest) {
+  const auto open = [this](bool create) {
+    return storage_->OpenLog("l", create).status();
+  };
+  EXPECT_TRUE(absl::IsNotFound(open(false)));
+  EXPECT_THAT(open(false).ToString(), HasSubstr("disk is mounted"));
+  EXPECT_EQ(open(true), absl::OkStatus());
+  CutPowerAndOpen();
+  EXPECT_EQ(open(false), absl::OkStatus());
+}
+
 TEST_F(StorageTest, EachReadMayFail) {
   for (uint64_t txn = 1; txn <= 8; ++txn) {
     Open();
@@ -208,7 +219,7 @@ TEST_F(StorageTest, EachReadMayFail) {
 }
 
 TEST_F(StorageTest, JobsThatArriveDuringASyncShareTheNext) {
-  const auto log = storage_->NewLog("l");
+  const auto log = storage_->OpenLog("l", /*create=*/true).value();
   ASSERT_TRUE(log->Claim(1, [](auto, auto) { return absl::OkStatus(); }).ok());
   const size_t before = store_.syncs;
   store_.Set(TestStore::kStalls);

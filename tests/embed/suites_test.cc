@@ -126,7 +126,10 @@ class Pair : public Subject {
 
 class Logs final : public Pair<testing::LogStoreSubject, LogStore> {
  public:
-  Logs() : Pair([](Storage& storage) { return storage.NewLog("x"); }) {}
+  Logs()
+      : Pair([](Storage& storage) {
+          return storage.OpenLog("x", /*create=*/true).value();
+        }) {}
   LogStore* log() override { return is_up_ ? first_.get() : nullptr; }
   LogStore* rival() override { return second_.get(); }
   bool FailNextAppend() override { return disk_.fails_once = true; }

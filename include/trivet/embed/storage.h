@@ -91,11 +91,16 @@ class TRIVET_EXPORT Storage {
   Storage(const Storage&) = delete;
   Storage& operator=(const Storage&) = delete;
 
-  // NewLog, NewResource and NewRegisters do no I/O, and their results may
-  // outlive the Storage. Two logs with the same name have the same data, and so
-  // do two resources with the same name. As `name`, pass the name of the
-  // coordinator or participant that will use the object.
-  std::unique_ptr<LogStore> NewLog(std::string name);
+  // The results of OpenLog, NewResource and NewRegisters may outlive the
+  // Storage. Two logs with the same name have the same data, and so do two
+  // resources with the same name. As `name`, pass the name of the coordinator
+  // or participant that will use the object.
+  //
+  // OpenLog blocks, and fails with kNotFound if the store lacks the log. Set
+  // `create` only when you set up a new node, and never at an ordinary start:
+  // an empty store may stand in for a disk that is not mounted yet.
+  absl::StatusOr<std::unique_ptr<LogStore>> OpenLog(std::string name,
+                                                    bool create);
 
   // Returns a resource that runs each branch by calling `work`. The resource
   // implements the optional methods Fence, Identify, PrepareOnce and FindKey.

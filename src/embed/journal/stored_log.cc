@@ -164,6 +164,21 @@ class KeyValueLog final : public LogStore, private CoreUser {
 
 }  // namespace
 
+absl::Status FindLog(Core& core, const std::string& name, bool create) {
+  return core.journal().Call([&](Edit& edit) {
+    const std::string key = KeyOf(Table::kLogHead, edit.IdOf(name));
+    if (edit.Read<LogHeadEntry>(key).has_value()) return absl::OkStatus();
+    if (!create) {
+      return absl::NotFoundError(absl::StrCat(
+          "the store has no log ", internal::Quoted(name),
+          "; check that its disk is mounted, or create the log if the node is "
+          "new"));
+    }
+    edit.Write(key, LogHeadEntry());
+    return absl::OkStatus();
+  });
+}
+
 std::unique_ptr<LogStore> MakeLog(std::shared_ptr<Core> core,
                                   std::string name) {
   return std::make_unique<KeyValueLog>(std::move(core), std::move(name));

@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "absl/status/status.h"
 #include "src/embed/core.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
@@ -17,6 +18,11 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace embed {
 
+// Fails with kNotFound if the store lacks the log `name`, unless `create` lets
+// this call create it. Blocks.
+absl::Status FindLog(Core& core, const std::string& name, bool create);
+
+// The log is created by its first Claim, if it does not exist yet.
 std::unique_ptr<LogStore> MakeLog(std::shared_ptr<Core> core, std::string name);
 
 }  // namespace embed
