@@ -7,6 +7,7 @@
 #ifndef TRIVET_EXAMPLES_17_OWN_ADAPTERS_SEAT_TABLES_H_
 #define TRIVET_EXAMPLES_17_OWN_ADAPTERS_SEAT_TABLES_H_
 
+#include <chrono>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -17,7 +18,6 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "order.h"
 #include "store.h"
@@ -38,8 +38,8 @@ class SeatTables {
   // A transaction's id has up to 552 bytes. If your store's keys are shorter,
   // as in LMDB, look the id up by a hash, and never by a prefix.
   static constexpr char kSchema[] = R"(
-      CREATE TABLE head(id BLOB, epoch INTEGER) STRICT;
-      INSERT INTO head VALUES (randomblob(16), 0);
+      CREATE TABLE head(id BLOB, epoch INTEGER, uptime INTEGER) STRICT;
+      INSERT INTO head VALUES (randomblob(16), 0, 0);
       CREATE TABLE prepared(txn BLOB PRIMARY KEY, result BLOB) STRICT;
       CREATE TABLE seats(seat TEXT PRIMARY KEY, customer TEXT, txn BLOB) STRICT;
       CREATE INDEX seats_by_txn ON seats(txn);
@@ -49,9 +49,8 @@ class SeatTables {
       CREATE INDEX keys_by_age ON keys(ended_at);
   )";
 
-  // A client may repeat a request for this long, by the time of day. A later
-  // repeat counts as a new request, or fails if some of its nodes still
-  // have the key.
+  // A client may repeat a request for this long. A later repeat counts as a new
+  // request, or fails if some of its nodes still have the key.
   static constexpr absl::Duration kKeyRetention = absl::Hours(7 * 24);
 
   explicit SeatTables(Store store) : store_(std::move(store)) {}
@@ -64,6 +63,7 @@ class SeatTables {
   }
 
   absl::Status Fence(trivet::Epoch epoch) {
+    counted_until_ = Clock::now();  // A standby's wait is no uptime.
     return store_.Transact([&] {
       if (StoredEpoch() >= epoch) return Replaced();
       store_.Run("UPDATE head SET epoch = ?", {static_cast<int64_t>(epoch)});
@@ -99,7 +99,7 @@ class SeatTables {
       if (decision == trivet::Decision::kCommit) {
         store_.Run("UPDATE seats SET txn = NULL WHERE txn = ?", {Bytes{txn}});
         store_.Run("UPDATE keys SET txn = NULL, ended_at = ? WHERE txn = ?",
-                   {absl::ToUnixSeconds(absl::Now()), Bytes{txn}});
+                   {CountUptime(), Bytes{txn}});
         RemoveSomeOldKeys();
       } else {
         store_.Run("DELETE FROM seats WHERE txn = ?", {Bytes{txn}});
@@ -124,6 +124,7 @@ class SeatTables {
   }
 
  private:
+  using Clock = std::chrono::steady_clock;
   enum class SeatState { kReserved, kSold };
 
   // Return kAborted for no other reason, because it stops the participant.
@@ -161,7 +162,7 @@ class SeatTables {
     if (!request.stores_refusal) return Vote::Refusal(reason);
     store_.Run("INSERT INTO keys VALUES (?, ?, ?, TRUE, NULL, ?)",
                {Bytes{request.key}, Bytes{request.work}, Bytes{reason},
-                absl::ToUnixSeconds(absl::Now())});
+                CountUptime()});
     RemoveSomeOldKeys();
     return Vote::StoredRefusal(reason);
   }
@@ -204,10 +205,21 @@ class SeatTables {
     store_.Run(
         "DELETE FROM keys WHERE key IN "
         "(SELECT key FROM keys WHERE ended_at < ? LIMIT 10)",
-        {absl::ToUnixSeconds(absl::Now() - kKeyRetention)});
+        {CountUptime() - absl::ToInt64Seconds(kKeyRetention)});
+  }
+
+  // Returns for how many seconds the node has served in all. Keys age by this
+  // count, because the time of day can jump.
+  int64_t CountUptime() {
+    const auto passed =
+        std::chrono::floor<std::chrono::seconds>(Clock::now() - counted_until_);
+    counted_until_ += passed;
+    store_.Run("UPDATE head SET uptime = uptime + ?", {passed.count()});
+    return store_.Get("SELECT uptime FROM head").number;
   }
 
   Store store_;
+  Clock::time_point counted_until_ = Clock::now();
 };
 
 #endif  // TRIVET_EXAMPLES_17_OWN_ADAPTERS_SEAT_TABLES_H_

@@ -171,7 +171,7 @@ TEST_F(SeatsTest, APrepareThatHasWaitedTooLongReportsAnOverload) {
 
 TEST_F(SeatsTest, KeysAreRemovedAfterSevenDays) {
   const char* const pass_four_days =
-      "UPDATE keys SET ended_at = ended_at - 4 * 24 * 3600";
+      "UPDATE head SET uptime = uptime + 4 * 24 * 3600";
   for (const uint64_t txn : {1U, 2U, 3U}) {
     Query("east-seats", pass_four_days);
     const std::string name = absl::StrCat(txn);
@@ -204,7 +204,7 @@ TEST_F(SeatsTest, ARefusalThatIsNotStoredIsNotReported) {
 
 TEST_F(SeatsTest, RefusalsAreRemovedAfterSevenDays) {
   const char* const pass_four_days =
-      "UPDATE keys SET ended_at = ended_at - 4 * 24 * 3600";
+      "UPDATE head SET uptime = uptime + 4 * 24 * 3600";
   Sell(9, "1A");
   for (const uint64_t txn : {1U, 2U, 3U}) {
     Query("east-seats", pass_four_days);
