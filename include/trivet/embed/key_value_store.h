@@ -97,8 +97,10 @@ class TRIVET_EXPORT KeyValueStore {
   // the store must survive a power cut.
   //
   // After an error, the write may or may not have happened. trivet writes the
-  // same keys again, at least once a second, until that succeeds. If your store
-  // must be resumed or reopened after an error, do that in this method.
+  // same keys again, at least once a second, until that succeeds. Reopen your
+  // store in this method after each error, unless you know that it can go on.
+  // LevelDB, for example, accepts further writes after a torn one, and loses
+  // them at its next start. While the store is closed, Get and Scan must fail.
   virtual absl::Status WriteAndSync(const Writes& writes) = 0;
 
   // Returns the size of the longest key that the store accepts, in bytes. The

@@ -86,8 +86,9 @@ class TRIVET_EXPORT KeyValueStoreSubject {
   virtual std::optional<absl::Status> OpenRival() { return std::nullopt; }
 
   // Optional hook: makes the disk fail once during the next WriteAndSync.
-  // Inject the error below your adapter, preferably into the sync, so that the
-  // storage engine itself sees the error. Returns false if unsupported.
+  // Inject the error below your adapter, so that the storage engine itself sees
+  // it. Run the suite once with a failed sync, and once with a write that is
+  // cut short, as on a full disk. Returns false if unsupported.
   virtual bool FailNextWrite() { return false; }
 
   // Optional hook: simulates a crash inside WriteAndSync. The store's next
