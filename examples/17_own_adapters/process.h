@@ -57,7 +57,7 @@ class Process {
     auto executor = trivet::ThreadExecutor::Create();
     if (!executor.ok()) return executor.status();
     process->executor_ = *std::move(executor);
-    const absl::Status opened = process->OpenLocks(settings);
+    absl::Status opened = process->OpenLocks(settings);
     if (!opened.ok()) return opened;
     auto network = Network::Open(settings.listen, settings.peers);
     if (!network.ok()) return network.status();

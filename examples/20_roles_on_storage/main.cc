@@ -29,6 +29,7 @@
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/embed.h"
 #include "trivet/ring.h"
+#include "trivet/txn.h"
 
 namespace {
 

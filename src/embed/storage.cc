@@ -43,7 +43,7 @@ Storage::~Storage() { local_->Close(); }
 
 absl::StatusOr<std::unique_ptr<LogStore>> Storage::OpenLog(std::string name,
                                                            bool create) {
-  const absl::Status found = FindLog(*local_->core(), name, create);
+  absl::Status found = FindLog(*local_->core(), name, create);
   if (!found.ok()) return found;
   return MakeLog(local_->core(), std::move(name));
 }
