@@ -12,16 +12,19 @@
 //   order-1: committed
 //   order-2: refused, because tea is sold out
 
+#include <cstdint>
 #include <iostream>
 #include <map>
 #include <memory>
-#include <sstream>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "map_store.h"
 #include "trivet/adapters/elected/elected.h"
@@ -35,15 +38,17 @@ namespace {
 
 constexpr absl::Duration kTimeout = absl::Minutes(1);
 
-// The work is a list of "ITEM CHANGE". trivet locks each row that this function
-// uses, and remembers each request's key with its result or its refusal.
+// Each line of the work is "CHANGE ITEM". trivet locks each row that this
+// function uses, and remembers each request's key with its result or refusal.
 absl::StatusOr<std::string> ChangeStock(trivet::embed::Rows& rows,
                                         const std::string& work) {
-  std::istringstream words(work);
-  std::string item;
-  int change = 0;
-  while (words >> item >> change) {
-    const int left = std::stoi(rows.Get(item).value_or("0")) + change;
+  for (const auto line : absl::StrSplit(work, '\n', absl::SkipEmpty())) {
+    const auto [number, item] = std::pair<std::string, std::string>(
+        absl::StrSplit(line, absl::MaxSplits(' ', 1)));
+    int32_t change = 0;
+    if (!absl::SimpleAtoi(number, &change))
+      return absl::InvalidArgumentError("not a change: " + number);
+    const int64_t left = std::stoll(rows.Get(item).value_or("0")) + change;
     if (left < 0) return absl::FailedPreconditionError(item + " is sold out");
     rows.Put(item, std::to_string(left));
   }
@@ -84,14 +89,15 @@ struct Node {
 };
 // [/node]
 
-// A request has at most one branch for each node. Do not change the ring once
-// the nodes have data; src/manual/ring/move-data.md says why.
+// A request has at most one branch for each node. No item may contain a line
+// break. Do not change the ring once the nodes have data;
+// src/manual/ring/move-data.md says why.
 std::vector<trivet::Branch> Divide(const std::map<std::string, int>& changes,
                                    const trivet::HashRing& ring) {
   std::map<std::string, std::string> work_by_node;
   for (const auto& [item, change] : changes)
-    absl::StrAppend(&work_by_node[ring.Lookup(item).id], item, " ", change,
-                    " ");
+    absl::StrAppend(&work_by_node[ring.Lookup(item).id], change, " ", item,
+                    "\n");
   std::vector<trivet::Branch> branches;
   branches.reserve(work_by_node.size());
   for (const auto& [node, work] : work_by_node)
@@ -108,6 +114,8 @@ void Commit(const Node& node, const std::string& key,
     std::cout << key << ": committed\n";
   } else if (!refusal.ok()) {
     std::cout << key << ": refused, because " << refusal.message() << "\n";
+  } else if (absl::IsAlreadyExists(status) || absl::IsInvalidArgument(status)) {
+    std::cout << key << ": the request is wrong: " << status << "\n";
   } else {
     std::cout << key << ": repeat it with this key, after " << status << "\n";
   }
