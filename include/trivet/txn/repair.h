@@ -135,9 +135,9 @@ TRIVET_EXPORT absl::Status ResolveTransaction(
 // branch was lost, as far as the markers reveal them. Repair the data of those
 // transactions by hand, because the logs no longer keep their work.
 //
-// If `roles` lacks the coordinator, the participant's next audit may find a
-// further loss. The participant then stops again, and you must call AcceptLoss
-// again.
+// If `roles` lacks a coordinator, or the participant's log and data are both
+// new, its next audit may find a further loss. The participant then stops
+// again, and you must call AcceptLoss again.
 //   kNotFound            These roles show no loss.
 //   kFailedPrecondition  A commit that seems lost can still be saved. The
 //                        message says how.
