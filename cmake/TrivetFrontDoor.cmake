@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # trivet::trivet: every component that was built, except those that bring a
-# framework along, and the five headers to start from.
+# framework along, and the headers to start from.
 function(trivet_front_door)
   get_property(components GLOBAL PROPERTY TRIVET_COMPONENTS)
   list(REMOVE_ITEM components asio prometheus rocksdb testkit)
@@ -20,6 +20,6 @@ function(trivet_front_door)
     list(APPEND deps ${client_of_${component}})
     list(APPEND headers ${header_of_${component}})
   endforeach()
-  trivet_library(NAME trivet TOP_HEADERS ${headers} PUBLIC_DEPS ${deps} absl::strings)
+  trivet_library(NAME trivet HEADERS ${headers} PUBLIC_DEPS ${deps} absl::strings)
 endfunction()
 trivet_front_door()

@@ -73,24 +73,22 @@ function(trivet_compiled_library target)
 endfunction()
 
 # trivet_library(NAME ring SOURCES a.cc ... [PUBLIC_DEPS ...] [PRIVATE_DEPS ...]
-#                [HEADERS dir ...] [TXN_SOURCES b.cc ...] [PRIVATE_LIBRARIES io ...]
-#                [TOP_HEADERS ring.h ...])
+#                [HEADERS ring.h ...] [TXN_SOURCES b.cc ...] [PRIVATE_LIBRARIES io ...])
 # Defines the target trivet_NAME, known to users as trivet::NAME and installed
-# as the component NAME together with the public headers of the folders HEADERS
-# below include/trivet (NAME if none is given). TXN_SOURCES are built, and link
-# trivet::databases, only with the txn module. Without SOURCES, it has only headers.
-# TOP_HEADERS are files in include/trivet itself.
+# as the component NAME. Its headers are in the folder of include/trivet that has
+# the same path as the calling folder of src. HEADERS names further files or
+# folders there. TXN_SOURCES are built, and link trivet::databases, only with the
+# txn module. Without SOURCES, the component has only headers.
 function(trivet_library)
   cmake_parse_arguments(arg "" "NAME"
-                        "SOURCES;PUBLIC_DEPS;PRIVATE_DEPS;HEADERS;TXN_SOURCES;PRIVATE_LIBRARIES;TOP_HEADERS"
+                        "SOURCES;PUBLIC_DEPS;PRIVATE_DEPS;HEADERS;TXN_SOURCES;PRIVATE_LIBRARIES"
                         ${ARGN})
   if(arg_TXN_SOURCES AND TARGET trivet_databases)
     list(APPEND arg_SOURCES ${arg_TXN_SOURCES})
     list(APPEND arg_PUBLIC_DEPS trivet::databases)
   endif()
-  if(NOT arg_HEADERS AND NOT arg_TOP_HEADERS)
-    set(arg_HEADERS ${arg_NAME})
-  endif()
+  file(RELATIVE_PATH own_folder ${PROJECT_SOURCE_DIR}/src ${CMAKE_CURRENT_SOURCE_DIR})
+  list(APPEND arg_HEADERS ${own_folder})
   set(archives "")
   foreach(library IN LISTS arg_PRIVATE_LIBRARIES)
     if(BUILD_SHARED_LIBS)
@@ -118,21 +116,23 @@ function(trivet_library)
 
   # For the package (TrivetInstall) and for the tests of headers and rules.
   set_property(GLOBAL APPEND PROPERTY TRIVET_COMPONENTS ${arg_NAME})
-  foreach(part PUBLIC_DEPS PRIVATE_DEPS HEADERS TOP_HEADERS)
+  foreach(part PUBLIC_DEPS PRIVATE_DEPS HEADERS)
     set_property(GLOBAL PROPERTY TRIVET_${arg_NAME}_${part} ${arg_${part}})
   endforeach()
 
   if(TRIVET_INSTALL)
     install(TARGETS ${target} EXPORT trivet-${arg_NAME}-targets)
-    foreach(folder IN LISTS arg_HEADERS)
-      install(
-        DIRECTORY ${PROJECT_SOURCE_DIR}/include/trivet/${folder}/
-        DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/trivet/${folder}
-        FILES_MATCHING
-        PATTERN "*.h")
+    list(TRANSFORM arg_HEADERS PREPEND trivet/)
+    foreach(path IN LISTS arg_HEADERS)
+      cmake_path(GET path PARENT_PATH parent)
+      set(to DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/${parent})
+      if(path MATCHES "[.]h$")
+        install(FILES ${PROJECT_SOURCE_DIR}/include/${path} ${to})
+      else()
+        install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/${path} ${to}
+                FILES_MATCHING PATTERN "*.h")
+      endif()
     endforeach()
-    list(TRANSFORM arg_TOP_HEADERS PREPEND ${PROJECT_SOURCE_DIR}/include/trivet/)
-    install(FILES ${arg_TOP_HEADERS} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/trivet)
   elseif(NOT PROJECT_IS_TOP_LEVEL)
     # A project that embeds trivet compiles only the components that it links.
     set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
@@ -165,18 +165,20 @@ function(trivet_why_not reason name)
   endforeach()
 endfunction()
 
-# trivet_add_component(NAME [NEEDS MODULE...] [FOLDER folder])
-# add_subdirectory of NAME, or of FOLDER, unless trivet_why_not has a reason.
-function(trivet_add_component name)
-  cmake_parse_arguments(arg "" "FOLDER" "NEEDS" ${ARGN})
+# trivet_add_component(FOLDER [NEEDS MODULE...] [ALSO NAME...])
+# add_subdirectory(FOLDER), unless trivet_why_not has a reason. FOLDER defines the
+# component that has its last name, and ALSO those that are listed.
+function(trivet_add_component folder)
+  cmake_parse_arguments(arg "" "" "NEEDS;ALSO" ${ARGN})
+  cmake_path(GET folder FILENAME name)
   trivet_why_not(reason ${name} ${arg_NEEDS})
-  if(reason)
-    trivet_not_built(${name} "${reason}")
-  elseif(arg_FOLDER)
-    add_subdirectory(${arg_FOLDER})
-  else()
-    add_subdirectory(${name})
+  if(NOT reason)
+    add_subdirectory(${folder})
+    return()
   endif()
+  foreach(component IN LISTS name arg_ALSO)
+    trivet_not_built(${component} "${reason}")
+  endforeach()
 endfunction()
 
 # trivet_private_library(NAME SOURCES ... [DEPS ...])

@@ -20,7 +20,7 @@
 #include "absl/strings/str_cat.h"
 #include "bench/embed/rig.h"
 #include "bench/embed/rocks.h"
-#include "trivet/embed/key_value_store.h"
+#include "trivet/parts/embed/key_value_store.h"
 
 namespace trivet::embed {
 

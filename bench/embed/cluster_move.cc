@@ -27,8 +27,8 @@
 #include "bench/embed/rig.h"
 #include "bench/embed/rocks.h"
 #include "src/internal/bytes.h"
-#include "trivet/cluster/cluster.h"
-#include "trivet/embed/key_value_store.h"
+#include "trivet/parts/cluster/cluster.h"
+#include "trivet/parts/embed/key_value_store.h"
 
 namespace trivet::embed {
 namespace {

@@ -25,8 +25,8 @@
 #include "bench/embed/by_trivet.h"
 #include "bench/embed/rig.h"
 #include "bench/embed/rocks.h"
-#include "trivet/cluster/cluster.h"
-#include "trivet/embed/host.h"
+#include "trivet/parts/cluster/cluster.h"
+#include "trivet/parts/embed/host.h"
 
 namespace trivet::embed {
 namespace {

@@ -20,7 +20,7 @@
 #include "absl/status/statusor.h"
 #include "bench/embed/plain_rocks.h"
 #include "trivet/adapters/rocksdb/rocksdb_store.h"
-#include "trivet/embed/key_value_store.h"
+#include "trivet/parts/embed/key_value_store.h"
 
 namespace trivet::embed {
 

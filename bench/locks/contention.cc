@@ -18,7 +18,7 @@
 #include "bench/locks/contest.h"
 #include "tests/servers/far_store.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/backends/locks.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 namespace bench {

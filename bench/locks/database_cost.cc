@@ -23,9 +23,9 @@
 #include "bench/locks/contest.h"
 #include "tests/servers/postgres_server.h"
 #include "tests/servers/tcp_proxy.h"
-#include "trivet/adapters/databases/databases.h"
-#include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/adapters/postgres/postgres_database.h"
+#include "trivet/parts/databases/databases.h"
+#include "trivet/parts/databases/run_transaction.h"
 
 namespace trivet {
 namespace bench {

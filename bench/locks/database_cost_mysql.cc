@@ -22,9 +22,9 @@
 #include "tests/adapters/mysql/mysql_session.h"
 #include "tests/servers/mysql_server.h"
 #include "tests/servers/tcp_proxy.h"
-#include "trivet/adapters/databases/databases.h"
-#include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/adapters/mysql/mysql_database.h"
+#include "trivet/parts/databases/databases.h"
+#include "trivet/parts/databases/run_transaction.h"
 
 namespace trivet {
 namespace bench {

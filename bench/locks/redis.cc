@@ -16,9 +16,9 @@
 #include "bench/locks/stores.h"
 #include "src/adapters/redis/redis_scripts.h"
 #include "tests/servers/redis_server.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/redis/redis_lock_backend.h"
 #include "trivet/adapters/redis/redis_options.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 namespace bench {

@@ -19,12 +19,12 @@
 #include "absl/time/time.h"
 #include "bench/locks/contest.h"
 #include "tests/servers/redis_server.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 #include "trivet/lock/lock_observer.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 namespace bench {

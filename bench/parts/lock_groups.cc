@@ -18,9 +18,9 @@
 #include "tests/servers/far_store.h"
 #include "tests/servers/redis_server.h"
 #include "tests/support/countdown.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/lock/lease_set.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet::bench {
 namespace {

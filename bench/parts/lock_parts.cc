@@ -19,14 +19,14 @@
 #include "bench/parts/parts.h"
 #include "tests/servers/redis_server.h"
 #include "tests/support/countdown.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
-#include "trivet/adapters/backends/partitions.h"
 #include "trivet/adapters/prometheus/lock_metrics.h"
 #include "trivet/adapters/quorum/quorum_lock_backend.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/leader_election.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/parts/locks/locks.h"
+#include "trivet/parts/locks/partitions.h"
 
 namespace trivet::bench {
 namespace {

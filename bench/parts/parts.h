@@ -18,7 +18,7 @@
 #include "absl/time/time.h"
 #include "bench/locks/contest.h"
 #include "tests/servers/redis_server.h"
-#include "trivet/adapters/backends/locks.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet::bench {
 

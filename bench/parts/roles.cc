@@ -18,10 +18,10 @@
 #include "tests/servers/etcd_server.h"
 #include "tests/servers/postgres_server.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/elected/elected.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/log_store.h"
+#include "trivet/parts/roles/elected.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 

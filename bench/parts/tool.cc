@@ -13,9 +13,9 @@
 #include "bench/parts/parts.h"
 #include "tests/servers/redis_server.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet::bench {
 namespace {

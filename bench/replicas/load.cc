@@ -33,11 +33,11 @@
 #include "trivet/adapters/backends/open_versioned_store.h"
 #include "trivet/adapters/grpc/grpc_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
-#include "trivet/cluster/groups.h"
-#include "trivet/embed/rows.h"
 #include "trivet/host/completion.h"
 #include "trivet/host/transport.h"
-#include "trivet/replicas/replicated_rows.h"
+#include "trivet/parts/embed/groups.h"
+#include "trivet/parts/embed/rows.h"
+#include "trivet/parts/replicas/replicated_rows.h"
 
 namespace trivet::embed {
 namespace {

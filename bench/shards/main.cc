@@ -24,8 +24,8 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "bench/locks/contest.h"
-#include "src/shards/planner/planner.h"
-#include "src/shards/table/shard_table.h"
+#include "src/parts/shards/planner/planner.h"
+#include "src/parts/shards/table/shard_table.h"
 #include "tests/servers/etcd_server.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/backends/open_versioned_store.h"
@@ -33,10 +33,10 @@
 #include "trivet/host/completion.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/lock/lock_backend.h"
-#include "trivet/shards/shard_host.h"
-#include "trivet/shards/shard_node.h"
-#include "trivet/shards/shard_options.h"
-#include "trivet/shards/shard_router.h"
+#include "trivet/parts/shards/shard_host.h"
+#include "trivet/parts/shards/shard_node.h"
+#include "trivet/parts/shards/shard_options.h"
+#include "trivet/parts/shards/shard_router.h"
 
 namespace trivet {
 namespace bench {

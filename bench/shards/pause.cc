@@ -37,11 +37,11 @@
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/completion.h"
 #include "trivet/host/versioned_store.h"
-#include "trivet/shards/shard_host.h"
-#include "trivet/shards/shard_node.h"
-#include "trivet/shards/shard_options.h"
-#include "trivet/shards/shard_report.h"
-#include "trivet/shards/shard_router.h"
+#include "trivet/parts/shards/shard_host.h"
+#include "trivet/parts/shards/shard_node.h"
+#include "trivet/parts/shards/shard_options.h"
+#include "trivet/parts/shards/shard_report.h"
+#include "trivet/parts/shards/shard_router.h"
 
 namespace trivet {
 namespace bench {

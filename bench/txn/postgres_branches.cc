@@ -27,8 +27,8 @@
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "src/txn/audit/markers.h"
-#include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/postgres/postgres_resource.h"
+#include "trivet/parts/databases/sql_session.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

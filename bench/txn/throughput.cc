@@ -60,8 +60,8 @@
 #endif
 
 #ifdef TRIVET_BENCH_SQLITE
-#include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/sqlite/sqlite_resource.h"
+#include "trivet/parts/databases/sql_session.h"
 #endif
 
 namespace trivet {

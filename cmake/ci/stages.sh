@@ -210,7 +210,7 @@ sim() {
     esac
     histories "$program" "$scenario" "$count"
   done
-  program=build/$plain/tests/shards/sim/shards_sim
+  program=build/$plain/tests/parts/shards/sim/shards_sim
   scenarios=$("$program" --list)
   for scenario in $scenarios; do
     histories "$program" "$scenario" "$(amount 20 720)"
@@ -218,7 +218,7 @@ sim() {
   # The other build does not optimize embed, where these histories spend their time.
   target=cluster_sim
   build_full
-  histories "build/full/tests/cluster/sim/cluster_sim" cluster "$(amount 2000 40000)"
+  histories "build/full/tests/parts/cluster/sim/cluster_sim" cluster "$(amount 2000 40000)"
 }
 
 # The whole table of tests/overload, with new seeds.

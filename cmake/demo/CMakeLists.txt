@@ -23,8 +23,8 @@ find_package(Threads REQUIRED)
 # the unused functions that refer to them.
 set(unused_sources
     "adapters/file/(file_versioned_store|register_record)"
-    "databases/(databases|database_probes|decision_rule|receipt_audit|recovery|survey)"
-    "facades/locks/(partitions|process_slots)"
+    "parts/databases/(databases|database_probes|decision_rule|receipt_audit|recovery|survey)"
+    "parts/locks/(partitions|process_slots)"
     "lock/leader_election"
     "ring/(batch|bounded_load|ring_diff|shared_ring)"
     "txn/(calls/call_machine|calls/coordinator_client|repair/)")

@@ -19,10 +19,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "input.h"
-#include "trivet/adapters/backends/open_lock_backend.h"
-#include "trivet/adapters/backends/open_versioned_store.h"
 #include "trivet/adapters/rocksdb/rocksdb_store.h"
-#include "trivet/adapters/server/server.h"
+#include "trivet/server.h"
 
 namespace {
 

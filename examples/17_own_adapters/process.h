@@ -18,13 +18,13 @@
 #include "network.h"
 #include "registers.h"
 #include "store.h"
-#include "trivet/adapters/elected/elected.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/process_log.h"
 #include "trivet/host/versioned_store.h"
 #include "trivet/lock/cas_lock_backend.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/service.h"
 #include "trivet/store/blocking_store.h"
 
 struct Settings {

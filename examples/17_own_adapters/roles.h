@@ -27,8 +27,8 @@
 #include "request.h"
 #include "seat_tables.h"
 #include "store.h"
-#include "trivet/adapters/elected/elected.h"
 #include "trivet/ring/hash_ring.h"
+#include "trivet/service.h"
 #include "trivet/txn/transaction.h"
 
 inline constexpr char kDesk[] = "desk";

@@ -22,7 +22,7 @@
 #include "nodes_file.h"
 #include "repair.h"
 #include "trivet/adapters/rocksdb/rocksdb_store.h"
-#include "trivet/adapters/server/server.h"
+#include "trivet/server.h"
 
 namespace {
 

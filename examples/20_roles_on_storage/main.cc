@@ -27,11 +27,9 @@
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
 #include "map_store.h"
-#include "trivet/adapters/elected/elected.h"
-#include "trivet/adapters/inprocess/inprocess_transport.h"
-#include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/embed.h"
 #include "trivet/ring.h"
+#include "trivet/service.h"
 #include "trivet/txn.h"
 
 namespace {

@@ -12,7 +12,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "trivet/embed/key_value_store.h"
+#include "trivet/embed.h"
 
 // trivet calls these methods on one thread of its own, where they may block.
 class MapStore final : public trivet::embed::KeyValueStore {

@@ -8,12 +8,12 @@
 #define TRIVET_CLUSTER_H_
 
 // IWYU pragma: begin_exports
-#include "trivet/cluster/cluster.h"
-#include "trivet/cluster/groups.h"
-#include "trivet/cluster/node_list.h"
-#include "trivet/cluster/repair_cluster.h"
 #include "trivet/embed.h"
 #include "trivet/host/completion.h"
+#include "trivet/parts/cluster/cluster.h"
+#include "trivet/parts/cluster/node_list.h"
+#include "trivet/parts/cluster/repair_cluster.h"
+#include "trivet/parts/embed/groups.h"
 #include "trivet/ring/placement.h"
 // IWYU pragma: end_exports
 

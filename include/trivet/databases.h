@@ -9,11 +9,11 @@
 #define TRIVET_DATABASES_H_
 
 // IWYU pragma: begin_exports
-#include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/databases/resource_database.h"
-#include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/process_log.h"
+#include "trivet/parts/databases/databases.h"
+#include "trivet/parts/databases/run_transaction.h"
 #include "trivet/txn/transaction.h"
 
 // Optional adapters. Each header is installed only if trivet was built with

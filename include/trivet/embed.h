@@ -12,17 +12,17 @@
 #define TRIVET_EMBED_H_
 
 // IWYU pragma: begin_exports
-#include "trivet/embed/host.h"
-#include "trivet/embed/key_value_store.h"
-#include "trivet/embed/polled_executor.h"
-#include "trivet/embed/rows.h"
-#include "trivet/embed/stopped_host.h"
-#include "trivet/embed/storage.h"
 #include "trivet/host/completion.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/process_log.h"
 #include "trivet/lock/cas_lock_backend.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/parts/embed/host.h"
+#include "trivet/parts/embed/key_value_store.h"
+#include "trivet/parts/embed/polled_executor.h"
+#include "trivet/parts/embed/rows.h"
+#include "trivet/parts/embed/stopped_host.h"
+#include "trivet/parts/embed/storage.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
 #include "trivet/txn/repair.h"

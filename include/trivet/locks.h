@@ -11,10 +11,7 @@
 #define TRIVET_LOCKS_H_
 
 // IWYU pragma: begin_exports
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
-#include "trivet/adapters/backends/partitions.h"
-#include "trivet/adapters/backends/stop_token.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/completion.h"
 #include "trivet/host/connection_log.h"
@@ -28,6 +25,9 @@
 #include "trivet/lock/lock_client.h"
 #include "trivet/lock/lock_observer.h"
 #include "trivet/lock/once_options.h"
+#include "trivet/parts/locks/locks.h"
+#include "trivet/parts/locks/partitions.h"
+#include "trivet/parts/locks/stop_token.h"
 
 // Checks of fencing tokens, with which a store rejects the writes of a lock's
 // former holder. Each header is installed only if trivet was built with the

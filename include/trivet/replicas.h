@@ -8,14 +8,14 @@
 #define TRIVET_REPLICAS_H_
 
 // IWYU pragma: begin_exports
-#include "trivet/cluster/groups.h"
-#include "trivet/embed/key_value_store.h"
-#include "trivet/embed/polled_executor.h"
-#include "trivet/embed/rows.h"
 #include "trivet/host/completion.h"
-#include "trivet/replicas/replicated_rows.h"
-#include "trivet/shards/shard_node.h"
-#include "trivet/shards/shard_options.h"
+#include "trivet/parts/embed/groups.h"
+#include "trivet/parts/embed/key_value_store.h"
+#include "trivet/parts/embed/polled_executor.h"
+#include "trivet/parts/embed/rows.h"
+#include "trivet/parts/replicas/replicated_rows.h"
+#include "trivet/parts/shards/shard_node.h"
+#include "trivet/parts/shards/shard_options.h"
 // IWYU pragma: end_exports
 
 #endif  // TRIVET_REPLICAS_H_

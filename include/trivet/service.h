@@ -9,14 +9,14 @@
 #define TRIVET_SERVICE_H_
 
 // IWYU pragma: begin_exports
-#include "trivet/adapters/databases/sql_session.h"
-#include "trivet/adapters/elected/elected.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/adapters/inprocess/inprocess_transport.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/completion.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/process_log.h"
+#include "trivet/parts/databases/sql_session.h"
+#include "trivet/parts/roles/elected.h"
 #include "trivet/txn/coordinator_client.h"
 #include "trivet/txn/repair.h"
 #include "trivet/txn/resource_wrapper.h"
@@ -28,8 +28,8 @@
 #if __has_include("trivet/adapters/etcd/etcd_log_store.h")
 #include "trivet/adapters/etcd/etcd_log_store.h"
 #endif
-#if __has_include("trivet/adapters/node/node.h")
-#include "trivet/adapters/node/node.h"
+#if __has_include("trivet/parts/node/node.h")
+#include "trivet/parts/node/node.h"
 #endif
 #if __has_include("trivet/adapters/postgres/postgres_log_store.h")
 #include "trivet/adapters/postgres/postgres_log_store.h"

@@ -16,16 +16,16 @@
 #include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/process_log.h"
-#include "trivet/shards/shard_host.h"
-#include "trivet/shards/shard_node.h"
-#include "trivet/shards/shard_options.h"
-#include "trivet/shards/shard_report.h"
-#include "trivet/shards/shard_router.h"
+#include "trivet/parts/shards/shard_host.h"
+#include "trivet/parts/shards/shard_node.h"
+#include "trivet/parts/shards/shard_options.h"
+#include "trivet/parts/shards/shard_report.h"
+#include "trivet/parts/shards/shard_router.h"
 
 // Optional adapters. Each header is installed only if trivet was built with
 // that adapter.
-#if __has_include("trivet/adapters/backends/locks.h")
-#include "trivet/adapters/backends/locks.h"
+#if __has_include("trivet/parts/locks/locks.h")
+#include "trivet/parts/locks/locks.h"
 #endif
 #if __has_include("trivet/adapters/backends/open_lock_backend.h")
 #include "trivet/adapters/backends/open_lock_backend.h"

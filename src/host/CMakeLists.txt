@@ -8,6 +8,7 @@ endif()
 # from here must keep linking.
 trivet_library(
   NAME host
+  HEADERS internal/call_hint.h internal/ending.h
   SOURCES event_log.cc monotonic_time.cc ../internal/crc32c.cc ../internal/random.cc
           ../internal/call_gate.cc ../internal/call_watch.cc
           ../internal/fork_generation.cc ../internal/simulated_process.cc

@@ -2,8 +2,7 @@
 # Leases with fencing tokens.
 trivet_library(
   NAME lock
-  HEADERS lock
-  TOP_HEADERS lock_client.h
+  HEADERS lock_client.h
   SOURCES client_access.cc
           client_log.cc
           fencing_token.cc

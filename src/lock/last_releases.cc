@@ -21,10 +21,10 @@
 #include "src/internal/notification.h"
 #include "src/internal/quoted.h"
 #include "src/lock/lock_client_impl.h"
-#include "trivet/host/ending.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/internal/ending.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 

@@ -24,10 +24,10 @@
 #include "absl/time/time.h"
 #include "src/internal/mutex.h"
 #include "trivet/config.h"
-#include "trivet/host/ending.h"
 #include "trivet/host/event_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/internal/ending.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 

@@ -88,7 +88,6 @@ if(TARGET trivet_embed)  # KeyValueStore is only a header, so nothing is linked.
 endif()
 trivet_library(
   NAME testkit
-  HEADERS testing
   SOURCES ${sources}
   PUBLIC_DEPS trivet::host ${modules} absl::any_invocable absl::function_ref
               absl::status absl::statusor absl::time

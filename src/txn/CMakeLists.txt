@@ -2,8 +2,7 @@
 # Two-phase commit: the machines, which are pure, and the drivers around them.
 trivet_library(
   NAME txn
-  HEADERS txn
-  TOP_HEADERS txn.h
+  HEADERS txn.h
   SOURCES append_order.cc
           codec.cc
           describe.cc

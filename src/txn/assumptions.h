@@ -4,7 +4,7 @@
 // Each comment says what breaks if the limit is exceeded. The durations matter
 // only after a log was restored from a backup. In all other cases, a timeout
 // only aborts an undecided transaction or repeats a message. For the expiry of
-// request keys, see src/databases/assumptions.h.
+// request keys, see src/parts/databases/assumptions.h.
 
 #ifndef TRIVET_SRC_TXN_ASSUMPTIONS_H_
 #define TRIVET_SRC_TXN_ASSUMPTIONS_H_

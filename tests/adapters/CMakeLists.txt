@@ -6,16 +6,14 @@ if(NOT TRIVET_ALL_TESTS)
   return()
 endif()
 
-foreach(adapter quorum redis zookeeper postgres prometheus databases server)
+foreach(adapter quorum redis zookeeper postgres prometheus)
   trivet_add_room(${adapter} TARGETS trivet_${adapter})
 endforeach()
-trivet_add_room(node TARGETS trivet_node trivet_elected)
+trivet_add_room(databases TARGETS trivet_databases trivet_sqlite)
 trivet_add_room(asio TARGETS trivet_asio trivet_backends trivet_memory trivet_sqlite
                      trivet_testkit)
-trivet_add_room(elected TARGETS trivet_elected trivet_sqlite)
 trivet_add_room(grpc TARGETS trivet_grpc trivet_testkit)
 trivet_add_room(rocksdb TARGETS trivet_rocksdb RocksDB::for_trivet trivet_testkit)
-trivet_add_room(net TARGETS trivet_redis)
 trivet_add_room(etcd TARGETS trivet_etcd trivet_testkit trivet_test_servers)
 foreach(adapter kubernetes mysql s3)
   trivet_add_room(${adapter} TARGETS trivet_${adapter} trivet_testkit trivet_test_servers)
@@ -26,7 +24,7 @@ if(NOT (TARGET trivet_store_mutants AND TARGET leader))
 endif()
 add_executable(
   store_mutants
-  databases/servers/planted_main.cc kubernetes/kubernetes_mock_test.cc
+  ../mutants/planted_main.cc kubernetes/kubernetes_mock_test.cc
   kubernetes/kubernetes_peers_test.cc kubernetes/kubernetes_store_test.cc
   mysql/mysql_and_postgres.cc mysql/mysql_database_test.cc mysql/mysql_store_test.cc
   mysql/mysql_administration_test.cc mysql/mysql_replica_test.cc

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Processes of the previous release beside those of today's code. tests/cluster and
-# tests/replicas use the fixture previous_release too.
+# Processes of the previous release beside those of today's code. tests/parts/cluster and
+# tests/parts/replicas use the fixture previous_release too.
 add_test(NAME PreviousRelease.Builds
          COMMAND ${CMAKE_CTEST_COMMAND} --build-and-test
                  ${CMAKE_CURRENT_SOURCE_DIR}/previous ${TRIVET_PREVIOUS_RELEASE}

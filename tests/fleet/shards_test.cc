@@ -10,7 +10,7 @@
 
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
-#include "tests/shards/processes/gateways.h"
+#include "tests/parts/shards/processes/gateways.h"
 #include "tests/support/process.h"
 #include "tests/support/real_time.h"
 

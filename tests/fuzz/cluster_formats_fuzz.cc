@@ -7,10 +7,10 @@
 #include <cstdint>
 #include <string>
 
-#include "src/cluster/forward/messages.h"
-#include "src/cluster/messages.h"
-#include "src/cluster/node_table.h"
-#include "src/cluster/store/entries.h"
+#include "src/parts/cluster/forward/messages.h"
+#include "src/parts/cluster/messages.h"
+#include "src/parts/cluster/node_table.h"
+#include "src/parts/cluster/store/entries.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/fuzz/unseal_check.h"
 

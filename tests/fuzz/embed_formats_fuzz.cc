@@ -8,8 +8,8 @@
 #include <string>
 
 #include "src/adapters/quorum/token_counter.h"
-#include "src/embed/journal/layout.h"
-#include "src/embed/network/frame.h"
+#include "src/parts/embed/journal/layout.h"
+#include "src/parts/embed/network/frame.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/fuzz/unseal_check.h"
 

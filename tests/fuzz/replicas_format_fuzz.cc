@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
-#include "src/embed/journal/fields.h"
 #include "src/internal/bytes.h"
 #include "src/internal/crc32c.h"
-#include "src/replicas/entries.h"
-#include "src/replicas/messages.h"
+#include "src/parts/embed/journal/fields.h"
+#include "src/parts/replicas/entries.h"
+#include "src/parts/replicas/messages.h"
 #include "tests/fuzz/allocations.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/fuzz/input.h"

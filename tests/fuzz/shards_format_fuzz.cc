@@ -7,10 +7,10 @@
 #include <cstdint>
 #include <string>
 
-#include "src/shards/table/cluster_format.h"
-#include "src/shards/table/frame.h"
-#include "src/shards/table/node_format.h"
-#include "src/shards/table/table_format.h"
+#include "src/parts/shards/table/cluster_format.h"
+#include "src/parts/shards/table/frame.h"
+#include "src/parts/shards/table/node_format.h"
+#include "src/parts/shards/table/table_format.h"
 #include "tests/fuzz/allocations.h"
 #include "tests/fuzz/fuzz_target.h"
 #include "tests/fuzz/input.h"

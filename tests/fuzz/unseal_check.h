@@ -8,10 +8,10 @@
 #include <optional>
 #include <string>
 
-#include "src/embed/journal/fields.h"
-#include "tests/embed/later_release.h"
+#include "src/parts/embed/journal/fields.h"
 #include "tests/fuzz/allocations.h"
 #include "tests/fuzz/fuzz_target.h"
+#include "tests/parts/embed/later_release.h"
 
 namespace trivet::embed {
 

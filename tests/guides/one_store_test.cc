@@ -9,8 +9,8 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/sqlite/sqlite_lock_backend.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 namespace one_store_test {

@@ -5,7 +5,9 @@
 trivet_linkable_components(components)
 foreach(component IN LISTS components)
   get_property(folders GLOBAL PROPERTY TRIVET_${component}_HEADERS)
-  get_property(headers GLOBAL PROPERTY TRIVET_${component}_TOP_HEADERS)
+  set(headers ${folders})
+  list(FILTER headers INCLUDE REGEX "[.]h$")
+  list(FILTER folders EXCLUDE REGEX "[.]h$")
   list(TRANSFORM headers PREPEND trivet/)
   foreach(folder IN LISTS folders)
     file(GLOB_RECURSE found CONFIGURE_DEPENDS
@@ -13,7 +15,7 @@ foreach(component IN LISTS components)
          ${PROJECT_SOURCE_DIR}/include/trivet/${folder}/*.h)
     list(APPEND headers ${found})
   endforeach()
-  # Whoever includes this one links GoogleTest: see tests/conformance.
+  # Whoever includes this one links GoogleTest: see tests/testing/conformance.
   list(REMOVE_ITEM headers trivet/testing/conformance/gtest.h)
   set(sources "")
   foreach(header IN LISTS headers)
@@ -44,10 +46,10 @@ endforeach()
 find_program(TRIVET_AWK NAMES awk mawk gawk REQUIRED)
 file(GLOB_RECURSE headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/*.h)
 if(NOT TARGET trivet_asio)  # Its headers include Boost's.
-  list(FILTER headers EXCLUDE REGEX /adapters/asio/)
+  list(FILTER headers EXCLUDE REGEX /asio[/_])
 endif()
 if(NOT "rocksdb" IN_LIST components)
-  list(FILTER headers EXCLUDE REGEX /adapters/rocksdb/)
+  list(FILTER headers EXCLUDE REGEX /rocksdb/)
 endif()
 set(extract ${CMAKE_CURRENT_SOURCE_DIR}/extract_snippets.awk)
 add_custom_command(

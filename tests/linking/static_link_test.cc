@@ -12,12 +12,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
-#include "tests/embed/test_store.h"
+#include "tests/parts/embed/test_store.h"
 #include "tests/servers/redis_server.h"
 #include "tests/servers/zookeeper_servers.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/server/server.h"
 #include "trivet/locks.h"
+#include "trivet/server.h"
 
 namespace trivet {
 namespace {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What trivet's own backends say to arguments that no backend can take. What
-// every backend promises is tried in tests/conformance.
+// every backend promises is tried in tests/testing/conformance.
 
 #include "trivet/lock/lock_backend.h"
 

@@ -3,7 +3,7 @@
 //
 // The pass would end at once, so the shard could move before the write.
 
-#include "trivet/shards/shard_node.h"
+#include "trivet/parts/shards/shard_node.h"
 
 bool Store();
 

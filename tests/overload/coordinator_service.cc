@@ -9,8 +9,8 @@
 
 #include "absl/time/time.h"
 #include "tests/overload/service.h"
-#include "trivet/embed/storage.h"
 #include "trivet/host/transport.h"
+#include "trivet/parts/embed/storage.h"
 #include "trivet/testing/sim_host.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/coordinator_machine.h"

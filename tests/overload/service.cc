@@ -14,7 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "trivet/embed/rows.h"
+#include "trivet/parts/embed/rows.h"
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {

@@ -14,8 +14,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "trivet/embed/rows.h"
 #include "trivet/host/event_log.h"
+#include "trivet/parts/embed/rows.h"
 #include "trivet/testing/sim_host.h"
 #include "trivet/testing/simulation.h"
 

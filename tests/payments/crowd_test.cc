@@ -17,9 +17,9 @@
 #include "payments.h"
 #include "pool.h"
 #include "setting.h"
-#include "trivet/adapters/databases/databases.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/parts/databases/databases.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet::crowd_test {

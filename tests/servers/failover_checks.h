@@ -21,8 +21,8 @@
 #include "tests/servers/store_at_url.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 

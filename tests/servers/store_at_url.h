@@ -25,7 +25,6 @@
 #include "tests/servers/nemesis.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/backends/open_versioned_store.h"
 #include "trivet/adapters/thread/thread_executor.h"
@@ -33,6 +32,7 @@
 #include "trivet/host/versioned_store.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/parts/locks/locks.h"
 #include "trivet/testing/conformance/pace.h"
 #include "trivet/testing/conformance/versioned_store_suite.h"
 

@@ -20,8 +20,8 @@
 #include "tests/support/fork.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/lock/once_options.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 

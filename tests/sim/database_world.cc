@@ -28,15 +28,15 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "src/databases/decision_format.h"
-#include "src/databases/recovery_clock.h"
 #include "src/internal/runbooks.h"
+#include "src/parts/databases/decision_format.h"
+#include "src/parts/databases/recovery_clock.h"
 #include "tests/sim/deploy_world.h"
 #include "tests/sim/history.h"
 #include "tests/sim/sql_server.h"
-#include "trivet/adapters/databases/database.h"
-#include "trivet/adapters/databases/databases.h"
 #include "trivet/host/event_log.h"
+#include "trivet/parts/databases/database.h"
+#include "trivet/parts/databases/databases.h"
 #include "trivet/testing/simulation.h"
 #include "trivet/testing/violations.h"
 #include "trivet/txn/transaction.h"
@@ -270,7 +270,7 @@ class World {
       std::optional<Decision>& decision = told.decision;
       const SqlServer& commit_point = servers_[told.servers[0]];
       // A paused recovery can replace an expired commit row by an abort row;
-      // see the gaps in src/databases/DESIGN.md.
+      // see the gaps in src/parts/databases/DESIGN.md.
       const auto row = commit_point.rows.find(id);
       const bool is_replaced = decision == Decision::kCommit &&
                                row != commit_point.rows.end() &&
@@ -306,7 +306,7 @@ class World {
     SqlServer& commit_point = servers_[told.servers[0]];
     SqlServer& server = servers_[told.servers[1]];
     const bool has_row = commit_point.rows.count(id) > 0;
-    // The others are the gaps in src/databases/DESIGN.md.
+    // The others are the gaps in src/parts/databases/DESIGN.md.
     const bool has_evidence =
         has_row ? commit_point.rows[id].parts.has_value()
                 : internal::HasSpan(id) &&

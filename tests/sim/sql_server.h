@@ -20,10 +20,10 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
-#include "src/databases/assumptions.h"
-#include "src/databases/retry_cause.h"
-#include "src/databases/row_retention.h"
-#include "trivet/adapters/databases/database.h"
+#include "src/parts/databases/assumptions.h"
+#include "src/parts/databases/retry_cause.h"
+#include "src/parts/databases/row_retention.h"
+#include "trivet/parts/databases/database.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

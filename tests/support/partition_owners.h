@@ -12,9 +12,9 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/backends/locks.h"
-#include "trivet/adapters/backends/partitions.h"
 #include "trivet/lock/fencing_token.h"
+#include "trivet/parts/locks/locks.h"
+#include "trivet/parts/locks/partitions.h"
 
 namespace trivet {
 

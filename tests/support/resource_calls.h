@@ -18,7 +18,7 @@
 #include "absl/status/statusor.h"
 #include "gtest/gtest.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/parts/databases/sql_session.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 

@@ -23,27 +23,18 @@ bool IsLibrary(const Source& source) {
 
 // The room that a path below include/ or src/, or the name of an include,
 // belongs to: "ring", "adapters/file", "config"; empty for everything else.
-std::string RoomOf(std::string path) {
+std::string RoomOf(const std::string& path) {
+  static const std::regex front_door(R"((include/)?trivet/(?!config)\w+\.h)");
+  static const std::regex of_an_adapter(
+      R"((include/)?trivet/internal/(asio|rocksdb).*)");
   static const std::regex in_room(
-      R"((include/)?(trivet|src)/((adapters/)?\w+)[/.].*)");
-  static const std::regex front_door(
-      R"((include/)?trivet/(ring|lock_client|txn|locks|databases|service|shards|embed|cluster|replicas)\.h)");
+      R"((include/)?(trivet|src)/((adapters/|parts/)?\w+)[/.].*)");
   if (std::regex_match(path, front_door)) return "front door";
   std::smatch match;
-  if (!std::regex_match(path, match, in_room)) return "";
-  // Cluster and ReplicatedRows share this header, so embed implements it.
-  if (Contains(path, "trivet/cluster/groups.h")) return "embed";
-  // These layers have their public headers below trivet/adapters.
-  if (match[3] == "adapters/server" ||
-      StartsWith(path, "src/facades/server/")) {
-    return "facades/server";
-  }
-  if (match[3] == "adapters/databases") return "databases";
-  if (match[3] == "adapters/backends" || match[3] == "adapters/node" ||
-      match[3] == "adapters/elected") {
-    return "facades";
-  }
-  return match[3];
+  if (std::regex_match(path, match, of_an_adapter))
+    return "adapters/" + match[2].str();
+  if (Contains(path, "trivet/internal/")) return "host";
+  return std::regex_match(path, match, in_room) ? match[3].str() : "";
 }
 
 // Finds any of `words`, which are regular expressions, in the code.
@@ -70,29 +61,34 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
       {"ring", {"internal"}},
       {"lock", {"host", "internal"}},
       {"txn", {"host", "internal"}},
-      {"shards", {"host", "internal", "ring", "lock"}},
       {"io", {"host", "internal"}},
       {"store", {"host", "internal", "interfaces", "io"}},
-      {"databases", {"host", "internal", "interfaces", "io"}},
       {"adapters",
-       {"host", "internal", "interfaces", "io", "store", "databases"}},
-      {"adapters/asio", {"adapters/thread", "lock", "facades"}},
+       {"host", "internal", "interfaces", "io", "store", "parts/databases"}},
+      {"adapters/asio", {"adapters/thread", "lock", "adapters/backends"}},
+      {"adapters/backends", {"adapters", "lock", "txn", "parts/locks"}},
       {"adapters/grpc", {"adapters/inprocess"}},
-      {"adapters/prometheus", {"txn", "shards", "embed", "cluster"}},
-      {"adapters/rocksdb", {"embed"}},
-      {"facades",
-       {"host", "internal", "lock", "txn", "io", "store", "databases",
-        "adapters"}},
-      {"facades/server",
-       {"facades", "embed", "cluster", "replicas", "front door"}},
-      {"embed",
-       {"host", "internal", "lock", "txn", "io", "databases", "adapters/thread",
+      {"adapters/prometheus",
+       {"txn", "parts/shards", "parts/embed", "parts/cluster"}},
+      {"adapters/rocksdb", {"parts/embed"}},
+      {"parts", {"host", "internal"}},
+      {"parts/cluster", {"ring", "lock", "txn", "parts/embed"}},
+      {"parts/databases", {"interfaces", "io"}},
+      {"parts/embed",
+       {"lock", "txn", "io", "parts/databases", "adapters/thread",
         "adapters/quorum"}},
-      {"cluster", {"host", "internal", "ring", "lock", "txn", "embed"}},
-      {"replicas",
-       {"host", "internal", "lock", "txn", "shards", "embed",
-        "adapters/thread"}},
-      {"testing", {"host", "internal", "ring", "lock", "txn", "shards"}},
+      {"parts/locks", {"lock", "io", "adapters/thread"}},
+      {"parts/node", {"txn", "adapters/grpc", "adapters/thread"}},
+      {"parts/replicas",
+       {"lock", "txn", "parts/shards", "parts/embed", "adapters/thread"}},
+      {"parts/roles",
+       {"lock", "txn", "io", "store", "parts/locks", "adapters/backends",
+        "adapters/file"}},
+      {"parts/server",
+       {"lock", "txn", "io", "parts/node", "parts/embed", "parts/cluster",
+        "parts/replicas", "adapters/grpc"}},
+      {"parts/shards", {"ring", "lock"}},
+      {"testing", {"host", "internal", "ring", "lock", "txn", "parts/shards"}},
   };
   static const std::set<std::string> interfaces = {
       "src/lock/backend_checks.h",
@@ -117,10 +113,10 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
       "trivet/lock/lock_backend_wrapper.h"};
   const std::string target = RoomOf(header);
   if (target == room || target == "config" || room == "cli") return true;
-  if (room == "testing" && header == "trivet/embed/key_value_store.h")
+  if (room == "testing" && header == "trivet/parts/embed/key_value_store.h")
     return true;
   // This header needs no library, so embed still builds without the ring.
-  if (room == "embed" && header == "trivet/ring/hash_tag.h") return true;
+  if (room == "parts/embed" && header == "trivet/ring/hash_tag.h") return true;
   if (room == "front door") return target != "testing";
   const auto layer = [](const std::string& name) {
     return name.substr(0, name.find('/'));
@@ -141,7 +137,7 @@ bool RoomMayInclude(const std::string& room, const std::string& header) {
 // standard library's.
 bool RoomMayIncludeForeign(const Source& source, const std::string& room,
                            const Include& include) {
-  if (room == "cli" || room == "facades" || room == "front door" ||
+  if (room == "cli" || room == "parts/locks" || room == "front door" ||
       room == "io" || StartsWith(room, "adapters/")) {
     return true;
   }
@@ -245,7 +241,7 @@ Violations CheckForbiddenWords(const Source& source) {
       source.path != "src/adapters/s3/aws_credentials.cc" &&
       source.path != "src/io/process_log.cc" &&
       source.path != "src/testing/conformance/executor_clock.cc" &&
-      source.path != "src/shards/shard_node.cc") {
+      source.path != "src/parts/shards/shard_node.cc") {
     words.push_back(R"(\babsl::Now\b)");
   }
   if (!source.IsBelow("src/cli")) {
@@ -269,7 +265,7 @@ Violations CheckForbiddenWords(const Source& source) {
 Violations CheckLocking(const Source& source) {
   static const std::set<std::string> exempt = {
       "src/internal/mutex.h", "src/internal/sleeper.h", "src/io/grpc_mutexes.h",
-      "tests/adapters/backends/deadlock_detector_test.cc"};
+      "tests/parts/locks/deadlock_detector_test.cc"};
   if (!source.IsCpp() || exempt.count(source.path) > 0) return {};
   const std::string why = "lock with src/internal/mutex.h";
   std::vector<std::string> words = {

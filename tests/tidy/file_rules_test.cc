@@ -56,7 +56,7 @@ const Planted kPlanted[] = {
     {"RoomsEnterOnlyWhomTheyMay", "src/adapters/redis/a.cc",
      "#include \"src/adapters/etcd/b.h\"\n", "may not enter"},
     {"RoomsEnterOnlyWhomTheyMay", "src/adapters/redis/a.cc",
-     "#include \"trivet/adapters/backends/locks.h\"\n", "may not enter"},
+     "#include \"trivet/parts/locks/locks.h\"\n", "may not enter"},
     {"RoomsEnterOnlyWhomTheyMay", "include/trivet/testing/simulation.h",
      "#include <gtest/gtest.h>\n", "abseil and the standard library only"},
     {"RoomsEnterOnlyWhomTheyMay", "examples/01_ring/main.cc",

@@ -17,8 +17,8 @@
 
 #include "absl/status/statusor.h"
 #include "trivet/config.h"
-#include "trivet/host/call_hint.h"
 #include "trivet/host/log_store.h"
+#include "trivet/internal/call_hint.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -61,8 +61,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "trivet/config.h"
-#include "trivet/host/ending.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/internal/ending.h"
 #include "trivet/lock/fencing_token.h"
 
 namespace trivet {

@@ -25,8 +25,8 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "trivet/config.h"
-#include "trivet/host/call_hint.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/internal/call_hint.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 

@@ -7,7 +7,7 @@
 // and no store, and takes no part in the election.
 //
 // For a client that uses gRPC, call OpenCoordinatorClient in
-// trivet/adapters/node/node.h. See src/manual/transactions/over-grpc.md.
+// trivet/parts/node/node.h. See src/manual/transactions/over-grpc.md.
 //
 // Thread safety: thread-safe. The client has no thread of its own. In a forked
 // child, every call fails.

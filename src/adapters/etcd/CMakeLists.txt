@@ -20,7 +20,6 @@ trivet_library(
           etcd_watches.cc
           ${generated}
   PRIVATE_LIBRARIES io remote_log
-  HEADERS adapters/etcd
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::strings gRPC::grpc++ protobuf::libprotobuf ${tls_deps})
 trivet_report_grpc_mutexes(trivet_etcd)

@@ -9,5 +9,4 @@ trivet_library(
           log_writer.cc
           register_record.cc
           segment.cc
-  HEADERS adapters/file
   PUBLIC_DEPS trivet::host)

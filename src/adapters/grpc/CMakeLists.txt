@@ -12,7 +12,6 @@ trivet_library(
           grpc_settings.cc grpc_transport.cc listen_check.cc socket_file.cc
           ${own_certificate} ${generated} ${generated_calls}
   PRIVATE_LIBRARIES io
-  HEADERS adapters/grpc
   PUBLIC_DEPS trivet::inprocess
   PRIVATE_DEPS absl::cleanup absl::strings gRPC::grpc++ protobuf::libprotobuf
                ${tls_deps})

@@ -2,5 +2,4 @@
 trivet_library(
   NAME inprocess
   SOURCES inprocess_transport.cc
-  HEADERS adapters/inprocess
   PUBLIC_DEPS trivet::host)

@@ -4,7 +4,6 @@ trivet_library(
   SOURCES kubernetes_kinds.cc kubernetes_open.cc
           kubernetes_session.cc
   PRIVATE_LIBRARIES io http_store
-  HEADERS adapters/kubernetes
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS ${object_store_deps})
 # It has only headers, so users of the installed library do not need it.

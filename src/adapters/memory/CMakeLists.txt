@@ -2,6 +2,5 @@
 trivet_library(
   NAME memory
   SOURCES memory_lock_backend.cc
-  HEADERS adapters/memory
   PUBLIC_DEPS trivet::lock absl::any_invocable absl::time
   PRIVATE_DEPS absl::status)

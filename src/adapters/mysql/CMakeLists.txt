@@ -20,7 +20,6 @@ trivet_library(
               mysql_own_connection.cc mysql_prepared.cc
               mysql_statement_status.cc
   PRIVATE_LIBRARIES io
-  HEADERS adapters/mysql
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::cord absl::strings libmariadb::libmariadb ${tls_deps}
                ${CMAKE_DL_LIBS})

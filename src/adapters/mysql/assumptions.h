@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The time limits on which the safety of XA branches depends. Each comment says
-// what happens once its limit has passed. src/databases and src/io have further
-// limits, and mysql_prepared.h explains rows and receipts.
+// what happens once its limit has passed. src/parts/databases and src/io have
+// further limits, and mysql_prepared.h explains rows and receipts.
 
 #ifndef TRIVET_SRC_ADAPTERS_MYSQL_ASSUMPTIONS_H_
 #define TRIVET_SRC_ADAPTERS_MYSQL_ASSUMPTIONS_H_
@@ -10,7 +10,7 @@
 #include <cstdint>
 
 #include "absl/time/time.h"
-#include "src/databases/assumptions.h"
+#include "src/parts/databases/assumptions.h"
 #include "trivet/config.h"
 
 namespace trivet {

@@ -20,8 +20,8 @@
 #include "absl/status/statusor.h"
 #include "src/adapters/mysql/mysql_own_connection.h"
 #include "src/txn/outcome.h"
-#include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
+#include "trivet/parts/databases/database.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

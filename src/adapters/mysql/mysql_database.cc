@@ -29,12 +29,12 @@
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/adapters/mysql/mysql_target.h"
-#include "src/databases/decisions.h"
-#include "src/databases/inventory.h"
-#include "src/databases/row_retention.h"
-#include "trivet/adapters/databases/database.h"
-#include "trivet/adapters/databases/databases.h"
+#include "src/parts/databases/decisions.h"
+#include "src/parts/databases/inventory.h"
+#include "src/parts/databases/row_retention.h"
 #include "trivet/adapters/mysql/mysql_options.h"
+#include "trivet/parts/databases/database.h"
+#include "trivet/parts/databases/databases.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

@@ -6,7 +6,7 @@
 #define TRIVET_SRC_ADAPTERS_MYSQL_MYSQL_INVENTORY_H_
 
 #include "absl/status/statusor.h"
-#include "src/databases/inventory.h"
+#include "src/parts/databases/inventory.h"
 #include "trivet/adapters/mysql/mysql_options.h"
 #include "trivet/config.h"
 

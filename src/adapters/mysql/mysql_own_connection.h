@@ -20,9 +20,9 @@
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/adapters/mysql/mysql_target.h"
-#include "src/databases/shared_call.h"
 #include "src/internal/mutex.h"
 #include "src/io/primary_watch.h"
+#include "src/parts/databases/shared_call.h"
 #include "trivet/config.h"
 
 namespace trivet {

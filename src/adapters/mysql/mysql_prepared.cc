@@ -26,9 +26,9 @@
 #include "src/adapters/mysql/mysql_query.h"
 #include "src/adapters/mysql/mysql_tables.h"
 #include "src/adapters/mysql/mysql_target.h"
-#include "src/databases/retry_cause.h"
+#include "src/parts/databases/retry_cause.h"
 #include "src/txn/outcome.h"
-#include "trivet/adapters/databases/database.h"
+#include "trivet/parts/databases/database.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

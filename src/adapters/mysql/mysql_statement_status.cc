@@ -12,8 +12,8 @@
 #include "src/adapters/mysql/libmariadb.h"
 #include "src/adapters/mysql/mysql_branch.h"
 #include "src/adapters/mysql/mysql_query.h"
-#include "src/databases/retry_cause.h"
-#include "src/databases/statement_watch.h"
+#include "src/parts/databases/retry_cause.h"
+#include "src/parts/databases/statement_watch.h"
 #include "src/txn/outcome.h"
 #include "trivet/adapters/mysql/mysql_database.h"
 

@@ -37,7 +37,6 @@ trivet_library(
               resource/postgres_row_watch.cc
               resource/postgres_session.cc
   PRIVATE_LIBRARIES io remote_log
-  HEADERS adapters/postgres
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::cleanup absl::cord absl::strings PostgreSQL::PostgreSQL ${tls_deps})
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")

@@ -7,5 +7,4 @@ trivet_library(
   NAME prometheus
   SOURCES lock_metrics.cc ${shard_sources}
   TXN_SOURCES txn_metrics.cc
-  HEADERS adapters/prometheus
   PUBLIC_DEPS trivet::lock ${shard_deps} prometheus-cpp::core)

@@ -16,8 +16,8 @@
 
 #include "absl/time/time.h"
 #include "src/adapters/prometheus/scrape.h"
-#include "trivet/shards/shard_node.h"
-#include "trivet/shards/shard_report.h"
+#include "trivet/parts/shards/shard_node.h"
+#include "trivet/parts/shards/shard_report.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -24,6 +24,5 @@ trivet_library(
           redis_takeover.cc
           redis_topology.cc
   PRIVATE_LIBRARIES io stream
-  HEADERS adapters/redis
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::strings absl::span hiredis::hiredis ${tls_deps})

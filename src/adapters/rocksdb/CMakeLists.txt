@@ -3,5 +3,5 @@
 # The project that links it supplies RocksDB; see cmake/TrivetFindRocksDB.cmake.
 trivet_library(
   NAME rocksdb
-  HEADERS adapters/rocksdb
+  HEADERS internal/rocksdb
   PUBLIC_DEPS trivet::embed absl::cleanup absl::strings RocksDB::for_trivet)

@@ -5,7 +5,6 @@ trivet_library(
           s3_probe.cc s3_requests.cc s3_settings.cc s3_store.cc
           shell_output.cc
   PRIVATE_LIBRARIES io http_store
-  HEADERS adapters/s3
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS ${object_store_deps})
 # It has only headers, so users of the installed library do not need it.

@@ -22,6 +22,5 @@ trivet_library(
               resource/sqlite_markers.cc
               resource/sqlite_resource.cc
               resource/sqlite_session.cc
-  HEADERS adapters/sqlite
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::cleanup absl::cord absl::strings SQLite3::SQLite3)

@@ -2,6 +2,5 @@
 trivet_library(
   NAME thread
   SOURCES thread_executor.cc
-  HEADERS adapters/thread
   PUBLIC_DEPS trivet::host
   PRIVATE_DEPS absl::cord absl::strings)

@@ -17,6 +17,5 @@ trivet_library(
           zookeeper_sweeper.cc
           zookeeper_wire.cc
   PRIVATE_LIBRARIES io stream
-  HEADERS adapters/zookeeper
   PUBLIC_DEPS trivet::lock
   PRIVATE_DEPS absl::strings ${tls_deps})

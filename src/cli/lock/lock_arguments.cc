@@ -17,6 +17,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/backends/stores.h"
 #include "src/cli/lock/lock_break.h"
 #include "src/cli/lock/lock_help.h"
 #include "src/cli/lock/lock_reset.h"
@@ -25,7 +26,6 @@
 #include "src/cli/lock/store.h"
 #include "src/cli/subcommand.h"
 #include "src/cli/text.h"
-#include "src/facades/urls/stores.h"
 #include "src/lock/shared/shared_names.h"
 #include "trivet/lock/lock_client.h"
 

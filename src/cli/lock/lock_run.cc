@@ -24,18 +24,18 @@
 #include "src/cli/lock/store.h"
 #include "src/cli/lock/waiter.h"
 #include "src/cli/text.h"
-#include "src/facades/locks/holder.h"
 #include "src/internal/quoted.h"
 #include "src/internal/runbooks.h"
 #include "src/internal/status.h"
 #include "src/lock/lease_timing.h"
-#include "trivet/adapters/backends/locks.h"
+#include "src/parts/locks/holder.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 #include "trivet/lock/lock_observer.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -21,18 +21,18 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "src/adapters/backends/backend_url.h"
+#include "src/adapters/backends/stores.h"
 #include "src/cli/lock/reporter.h"
 #include "src/cli/text.h"
-#include "src/facades/urls/backend_url.h"
-#include "src/facades/urls/stores.h"
 #include "src/internal/status.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/host/connection_log.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

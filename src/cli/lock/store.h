@@ -11,11 +11,11 @@
 
 #include "absl/status/statusor.h"
 #include "src/cli/lock/reporter.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -15,8 +15,8 @@
 #include "absl/strings/str_format.h"
 #include "src/cli/json_text.h"
 #include "src/cli/text.h"
-#include "trivet/shards/shard_host.h"
-#include "trivet/shards/shard_report.h"
+#include "trivet/parts/shards/shard_host.h"
+#include "trivet/parts/shards/shard_report.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "trivet/config.h"
-#include "trivet/shards/shard_report.h"
+#include "trivet/parts/shards/shard_report.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

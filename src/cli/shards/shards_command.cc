@@ -16,16 +16,16 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "src/adapters/backends/stores.h"
 #include "src/cli/shards/report_text.h"
 #include "src/cli/text.h"
-#include "src/facades/urls/stores.h"
 #include "trivet/adapters/backends/open_versioned_store.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/completion.h"
 #include "trivet/host/versioned_store.h"
-#include "trivet/shards/shard_options.h"
-#include "trivet/shards/shard_report.h"
-#include "trivet/shards/shard_router.h"
+#include "trivet/parts/shards/shard_options.h"
+#include "trivet/parts/shards/shard_report.h"
+#include "trivet/parts/shards/shard_router.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

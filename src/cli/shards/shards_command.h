@@ -10,8 +10,8 @@
 
 #include "absl/status/status.h"
 #include "trivet/config.h"
-#include "trivet/shards/shard_options.h"
-#include "trivet/shards/shard_router.h"
+#include "trivet/parts/shards/shard_options.h"
+#include "trivet/parts/shards/shard_router.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -12,11 +12,11 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "src/cli/txn/txn_source.h"
-#include "src/databases/database_set.h"
-#include "src/databases/decision_format.h"
-#include "src/databases/receipt_audit.h"
-#include "src/databases/recovery_clock.h"
-#include "trivet/adapters/databases/database.h"
+#include "src/parts/databases/database_set.h"
+#include "src/parts/databases/decision_format.h"
+#include "src/parts/databases/receipt_audit.h"
+#include "src/parts/databases/recovery_clock.h"
+#include "trivet/parts/databases/database.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

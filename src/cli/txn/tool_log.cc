@@ -17,7 +17,7 @@
 #include "src/adapters/file/file_ops.h"
 #include "src/adapters/file/log_files.h"
 #include "src/cli/text.h"
-#include "src/facades/role_format.h"
+#include "src/parts/roles/role_format.h"
 #include "src/txn/log_writer.h"
 #include "trivet/adapters/file/file_log_store.h"
 #include "trivet/host/log_store.h"

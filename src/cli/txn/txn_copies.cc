@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/cli/text.h"
 #include "src/cli/txn/txn_source.h"
-#include "src/facades/role_format.h"
+#include "src/parts/roles/role_format.h"
 #include "src/txn/repair/resource_data.h"
 #include "trivet/txn/resource.h"
 

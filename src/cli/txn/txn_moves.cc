@@ -9,7 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/cli/text.h"
-#include "src/facades/role_format.h"
+#include "src/parts/roles/role_format.h"
 #include "src/txn/repair/losses.h"
 #include "src/txn/repair/resource_data.h"
 #include "src/txn/repair/source.h"
@@ -58,7 +58,7 @@ absl::StatusOr<std::vector<internal::repair::Repair>> PlanMoves(
     internal::repair::StoredLog* const log = source->log();
     if (log == nullptr) continue;
     // Only an elected role has a home, which is the recorded location of its
-    // log and data; see facades/roles/home.h.
+    // log and data; see src/parts/roles/home.h.
     absl::StatusOr<internal::Home> home = internal::DecodeHome(log->ReadHome());
     if (!home.ok()) continue;
     const absl::StatusOr<std::string> log_place = log->ReadPlace();

@@ -11,8 +11,8 @@
 
 #include "absl/status/statusor.h"
 #include "src/txn/repair/source.h"
-#include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
+#include "trivet/parts/databases/database.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -19,7 +19,7 @@
 #include "src/testing/conformance/key_value_survival.h"
 #include "src/testing/conformance/key_value_trial.h"
 #include "src/testing/conformance/trial.h"
-#include "trivet/embed/key_value_store.h"
+#include "trivet/parts/embed/key_value_store.h"
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {

@@ -14,7 +14,7 @@
 #include "absl/time/time.h"
 #include "src/testing/conformance/key_value_trial.h"
 #include "src/testing/conformance/trial.h"
-#include "trivet/embed/key_value_store.h"
+#include "trivet/parts/embed/key_value_store.h"
 #include "trivet/testing/conformance/key_value_store_suite.h"
 #include "trivet/testing/conformance/promise.h"
 

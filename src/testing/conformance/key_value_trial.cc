@@ -12,7 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "src/internal/guarded.h"
 #include "src/internal/quoted.h"
-#include "trivet/embed/key_value_store.h"
+#include "trivet/parts/embed/key_value_store.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "src/testing/conformance/trial.h"
 #include "trivet/config.h"
-#include "trivet/embed/key_value_store.h"
+#include "trivet/parts/embed/key_value_store.h"
 #include "trivet/testing/conformance/key_value_store_suite.h"
 
 namespace trivet {

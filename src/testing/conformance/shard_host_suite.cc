@@ -10,10 +10,10 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "src/shards/table/shard_table.h"
+#include "src/parts/shards/table/shard_table.h"
 #include "src/testing/conformance/shard_hosts.h"
 #include "src/testing/conformance/store_hold.h"
-#include "trivet/shards/shard_host.h"
+#include "trivet/parts/shards/shard_host.h"
 #include "trivet/testing/conformance/promise.h"
 
 namespace trivet {

@@ -14,9 +14,9 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/testing/conformance/trial.h"
-#include "trivet/shards/shard_host.h"
-#include "trivet/shards/shard_node.h"
-#include "trivet/shards/shard_options.h"
+#include "trivet/parts/shards/shard_host.h"
+#include "trivet/parts/shards/shard_node.h"
+#include "trivet/parts/shards/shard_options.h"
 #include "trivet/testing/conformance/shard_host_suite.h"
 
 namespace trivet {

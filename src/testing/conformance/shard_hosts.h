@@ -22,8 +22,8 @@
 #include "src/testing/conformance/trial.h"
 #include "trivet/config.h"
 #include "trivet/lock/cas_lock_backend.h"
-#include "trivet/shards/shard_host.h"
-#include "trivet/shards/shard_node.h"
+#include "trivet/parts/shards/shard_host.h"
+#include "trivet/parts/shards/shard_node.h"
 #include "trivet/testing/conformance/shard_host_suite.h"
 
 namespace trivet {

@@ -30,12 +30,12 @@
 #include "src/testing/simulator/local_store.h"
 #include "src/testing/simulator/log_file.h"
 #include "trivet/config.h"
-#include "trivet/embed/key_value_store.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
 #include "trivet/host/versioned_store.h"
+#include "trivet/parts/embed/key_value_store.h"
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {

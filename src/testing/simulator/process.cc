@@ -22,12 +22,12 @@
 #include "src/testing/simulator/shared_log.h"
 #include "src/testing/simulator/trace.h"
 #include "src/testing/simulator/world.h"
-#include "trivet/embed/key_value_store.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/log_store.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/host/transport.h"
 #include "trivet/host/versioned_store.h"
+#include "trivet/parts/embed/key_value_store.h"
 #include "trivet/testing/sim_host.h"
 
 namespace trivet {

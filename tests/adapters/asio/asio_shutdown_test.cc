@@ -26,10 +26,10 @@
 #include "trivet/adapters/asio/asio_executor.h"
 #include "trivet/adapters/asio/asio_locks.h"
 #include "trivet/adapters/asio/asio_token.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 namespace asio_shutdown_test {

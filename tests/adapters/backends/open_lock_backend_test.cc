@@ -9,7 +9,7 @@
 #include "absl/status/status.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/facades/urls/backend_url.h"
+#include "src/adapters/backends/backend_url.h"
 #include "tests/support/manual_executor.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/lock/lock_backend.h"

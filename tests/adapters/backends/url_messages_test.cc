@@ -9,13 +9,13 @@
 #include "absl/status/status.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/facades/urls/backend_url.h"
-#include "src/facades/urls/stores.h"
-#include "src/facades/urls/url_options.h"
+#include "src/adapters/backends/backend_url.h"
+#include "src/adapters/backends/stores.h"
+#include "src/adapters/backends/url_options.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/open_versioned_store.h"
 #include "trivet/adapters/postgres/postgres_lock_backend.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 namespace url_messages_test {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/facades/urls/url_options.h"
+#include "src/adapters/backends/url_options.h"
 
 #include <fstream>
 #include <map>
@@ -10,14 +10,14 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/facades/urls/backend_url.h"
+#include "src/adapters/backends/backend_url.h"
 #include "tests/support/nonsense_server.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/backends/register_store.h"
 #include "trivet/adapters/etcd/etcd_options.h"
 #include "trivet/adapters/zookeeper/zookeeper_options.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 namespace url_options_test {

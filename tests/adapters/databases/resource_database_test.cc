@@ -15,14 +15,14 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "src/databases/recovery_clock.h"
-#include "tests/adapters/databases/rollback_matchers.h"
+#include "src/parts/databases/recovery_clock.h"
+#include "tests/parts/databases/rollback_matchers.h"
 #include "tests/support/file_resource.h"
 #include "tests/support/real_time.h"
 #include "tests/support/sqlite_file.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/sqlite/sqlite_database.h"
+#include "trivet/parts/databases/databases.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet::resource_database_test {

@@ -29,7 +29,7 @@ target_include_directories(
   PRIVATE $<TARGET_PROPERTY:trivet_etcd,BINARY_DIR>)
 
 if(TARGET trivet_etcd_mutants)
-  add_executable(etcd_mutants etcd_login_probe_test.cc ../databases/servers/planted_main.cc)
+  add_executable(etcd_mutants etcd_login_probe_test.cc ../../mutants/planted_main.cc)
   target_include_directories(etcd_mutants PRIVATE ${PROJECT_SOURCE_DIR})
   target_compile_options(etcd_mutants PRIVATE ${TRIVET_TEST_OPTIONS})
   target_link_libraries(etcd_mutants PRIVATE trivet_etcd_mutants GTest::gmock)

@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
-#include "tests/embed/hosts.h"
+#include "tests/parts/embed/hosts.h"
 #include "tests/servers/etcd_server.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/etcd/etcd_lock_backend.h"

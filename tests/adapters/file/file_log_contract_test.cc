@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What the file log adds to the contract of LogStore, which is tried line by
-// line in tests/conformance.
+// line in tests/testing/conformance.
 
 #include <algorithm>
 #include <atomic>

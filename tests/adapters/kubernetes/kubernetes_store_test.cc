@@ -25,13 +25,13 @@
 #include "tests/support/logged_events.h"
 #include "tests/support/process.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/host/connection_log.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/leader_election.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 namespace kubernetes_store_test {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The contract of every LockBackend is tried in tests/conformance.
+# The contract of every LockBackend is tried in tests/testing/conformance.
 trivet_test(
   NAME memory_lock_backend_test QUICK
   SOURCES memory_lock_backend_test.cc

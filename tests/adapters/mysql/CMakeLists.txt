@@ -20,7 +20,7 @@ trivet_test(NAME mysql_servers_test
                     mysql_managed_test.cc mysql_prepare_test.cc
                     mysql_recovery_test.cc mysql_retry_test.cc
                     mysql_store_test.cc mysql_tool_test.cc unusable_connection_test.cc
-                    ../databases/servers/two_servers.cc
+                    ../../parts/databases/servers/two_servers.cc
             DEPS ${deps} trivet_cli_txn PostgreSQL::PostgreSQL SQLite3::SQLite3
                  ${CMAKE_DL_LIBS}
             LABELS servers TIMEOUT 900

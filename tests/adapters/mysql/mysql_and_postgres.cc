@@ -23,11 +23,11 @@
 #include "tests/servers/mysql_server.h"
 #include "tests/support/fork.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/databases/databases.h"
-#include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/adapters/mysql/mysql_database.h"
 #include "trivet/adapters/mysql/mysql_options.h"
 #include "trivet/adapters/postgres/postgres_database.h"
+#include "trivet/parts/databases/databases.h"
+#include "trivet/parts/databases/run_transaction.h"
 
 namespace trivet {
 namespace {

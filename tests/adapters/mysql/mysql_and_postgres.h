@@ -21,10 +21,10 @@
 #include "tests/adapters/postgres/servers/postgres_test_support.h"
 #include "tests/servers/mysql_server.h"
 #include "tests/servers/postgres_server.h"
-#include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/mysql/mysql_database.h"
 #include "trivet/adapters/mysql/mysql_options.h"
 #include "trivet/adapters/postgres/postgres_database.h"
+#include "trivet/parts/databases/databases.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

@@ -15,9 +15,9 @@
 
 #include "absl/status/status.h"
 #include "gtest/gtest.h"
-#include "tests/adapters/databases/servers/two_servers.h"
 #include "tests/adapters/mysql/mysql_and_postgres.h"
 #include "tests/adapters/mysql/mysql_session.h"
+#include "tests/parts/databases/servers/two_servers.h"
 #include "tests/servers/mysql_server.h"
 #include "tests/support/fork.h"
 #include "tests/support/repetitions.h"

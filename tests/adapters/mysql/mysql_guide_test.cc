@@ -13,9 +13,9 @@
 #include "gtest/gtest.h"
 #include "tests/adapters/mysql/mysql_session.h"
 #include "tests/servers/mysql_server.h"
-#include "trivet/adapters/databases/databases.h"
-#include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/adapters/mysql/mysql_database.h"
+#include "trivet/parts/databases/databases.h"
+#include "trivet/parts/databases/run_transaction.h"
 
 namespace trivet {
 namespace mysql_guide_test {

@@ -18,15 +18,15 @@
 #include "absl/time/time.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/adapters/databases/rollback_matchers.h"
 #include "tests/adapters/mysql/mysql_and_postgres.h"
 #include "tests/adapters/mysql/mysql_session.h"
+#include "tests/parts/databases/rollback_matchers.h"
 #include "tests/servers/mysql_server.h"
 #include "tests/support/fork.h"
-#include "trivet/adapters/databases/database.h"
-#include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/mysql/mysql_database.h"
 #include "trivet/adapters/mysql/mysql_options.h"
+#include "trivet/parts/databases/database.h"
+#include "trivet/parts/databases/databases.h"
 
 namespace trivet::mysql_prepare_test {
 namespace {

@@ -23,10 +23,10 @@
 #include "tests/servers/mysql_server.h"
 #include "tests/support/manual_sql.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/databases/database.h"
-#include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/mysql/mysql_database.h"
 #include "trivet/adapters/mysql/mysql_options.h"
+#include "trivet/parts/databases/database.h"
+#include "trivet/parts/databases/databases.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

@@ -16,9 +16,9 @@
 #include "tests/adapters/mysql/mysql_session.h"
 #include "tests/servers/mysql_server.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/databases/databases.h"
-#include "trivet/adapters/databases/run_transaction.h"
 #include "trivet/adapters/mysql/mysql_database.h"
+#include "trivet/parts/databases/databases.h"
+#include "trivet/parts/databases/run_transaction.h"
 
 namespace trivet::mysql_retry_test {
 namespace {

@@ -30,9 +30,9 @@
 #include "tests/support/nonsense_server.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/mysql/mysql_database.h"
 #include "trivet/adapters/mysql/mysql_fence.h"
+#include "trivet/parts/databases/databases.h"
 
 namespace trivet {
 namespace mysql_store_test {

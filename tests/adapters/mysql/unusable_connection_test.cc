@@ -20,7 +20,6 @@
 #include "tests/servers/mysql_server.h"
 #include "tests/servers/postgres_server.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/mysql/mysql_database.h"
 #include "trivet/adapters/mysql/mysql_fence.h"
 #include "trivet/adapters/postgres/postgres_database.h"
@@ -29,6 +28,7 @@
 #include "trivet/adapters/sqlite/sqlite_database.h"
 #include "trivet/adapters/sqlite/sqlite_fence.h"
 #include "trivet/lock/fencing_token.h"
+#include "trivet/parts/databases/databases.h"
 
 namespace trivet {
 namespace unusable_connection_test {

@@ -9,7 +9,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "tests/cluster/cluster_test.h"
+#include "tests/parts/cluster/cluster_test.h"
 #include "trivet/adapters/prometheus/txn_metrics.h"
 
 namespace trivet::embed::cluster {

@@ -13,8 +13,8 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/lock/lock_client.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 namespace lock_metrics_test {

@@ -20,10 +20,10 @@
 #include "trivet/adapters/memory/memory_lock_backend.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/host/completion.h"
-#include "trivet/shards/shard_host.h"
-#include "trivet/shards/shard_node.h"
-#include "trivet/shards/shard_options.h"
-#include "trivet/shards/shard_router.h"
+#include "trivet/parts/shards/shard_host.h"
+#include "trivet/parts/shards/shard_node.h"
+#include "trivet/parts/shards/shard_options.h"
+#include "trivet/parts/shards/shard_router.h"
 
 namespace trivet {
 namespace shard_metrics_test {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The contract of every LockBackend is tried in tests/conformance.
+# The contract of every LockBackend is tried in tests/testing/conformance.
 trivet_test(
   NAME quorum_lock_backend_test
   SOURCES quorum_every_order_test.cc quorum_lifetime_test.cc

@@ -31,7 +31,7 @@
 #include "tests/support/file_modes.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/rocksdb/rocksdb_store.h"
-#include "trivet/embed/storage.h"
+#include "trivet/parts/embed/storage.h"
 
 namespace trivet::rocksdb_backup_test {
 namespace {

@@ -15,8 +15,8 @@
 #include "tests/adapters/rocksdb/simulated_disk.h"
 #include "tests/support/temp_dir.h"
 #include "trivet/adapters/rocksdb/rocksdb_store.h"
-#include "trivet/embed/key_value_store.h"
 #include "trivet/host/event_log.h"
+#include "trivet/parts/embed/key_value_store.h"
 #include "trivet/testing/conformance/key_value_store_suite.h"
 #include "trivet/testing/conformance/promise.h"
 

@@ -22,8 +22,8 @@
 #include "gtest/gtest.h"
 #include "tests/adapters/rocksdb/fixture.h"
 #include "tests/support/real_time.h"
-#include "trivet/embed/rows.h"
-#include "trivet/embed/storage.h"
+#include "trivet/parts/embed/rows.h"
+#include "trivet/parts/embed/storage.h"
 
 namespace trivet::rocksdb_damage_test {
 namespace {

@@ -16,7 +16,7 @@
 #include "tests/adapters/rocksdb/fixture.h"
 #include "tests/support/hex.h"
 #include "trivet/adapters/rocksdb/rocksdb_store.h"
-#include "trivet/embed/storage.h"
+#include "trivet/parts/embed/storage.h"
 
 namespace trivet::rocksdb_golden_test {
 namespace {

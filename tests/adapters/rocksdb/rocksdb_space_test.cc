@@ -19,8 +19,8 @@
 #include "gtest/gtest.h"
 #include "tests/adapters/rocksdb/fixture.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/rocksdb/internal/space.h"
 #include "trivet/adapters/rocksdb/rocksdb_store.h"
+#include "trivet/internal/rocksdb/space.h"
 
 namespace trivet::rocksdb_space_test {
 namespace {

@@ -20,6 +20,8 @@ foreach(call faccessat fcntl ftruncate mmap pwrite)
 endforeach()
 
 if(TARGET trivet_databases)
+  trivet_test(NAME sqlite_database_test SOURCES sqlite_database_test.cc
+              DEPS trivet::databases trivet::sqlite SQLite3::SQLite3)
   set(wraps LINKER:--wrap=statfs LINKER:--wrap=statx)
   trivet_test(NAME sqlite_location_test SOURCES sqlite_location_test.cc
               DEPS trivet::lock trivet::databases absl::strings SQLite3::SQLite3)

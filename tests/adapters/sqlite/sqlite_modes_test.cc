@@ -12,10 +12,10 @@
 #include "gtest/gtest.h"
 #include "tests/support/file_modes.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/sqlite/sqlite_lock_backend.h"
 #include "trivet/adapters/sqlite/sqlite_resource.h"
 #include "trivet/adapters/sqlite/sqlite_versioned_store.h"
+#include "trivet/parts/databases/sql_session.h"
 
 namespace trivet::sqlite_modes_test {
 namespace {

@@ -14,13 +14,13 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/txn/audit/markers.h"
-#include "tests/adapters/databases/refusal_calls.h"
 #include "tests/support/real_time.h"
+#include "tests/support/refusal_calls.h"
 #include "tests/support/resource_calls.h"
 #include "tests/support/sqlite_file.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/sqlite/sqlite_resource.h"
+#include "trivet/parts/databases/sql_session.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

@@ -11,7 +11,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/txn/audit/markers.h"
-#include "tests/adapters/elected/account.h"
+#include "tests/parts/roles/account.h"
 #include "tests/support/memory_log_store.h"
 #include "tests/support/real_time.h"
 #include "tests/support/sqlite_file.h"

@@ -28,7 +28,7 @@
 #include "tests/support/resource_calls.h"
 #include "tests/support/sqlite_file.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/parts/databases/sql_session.h"
 #include "trivet/testing/conformance/gtest.h"
 #include "trivet/testing/conformance/pace.h"
 #include "trivet/testing/conformance/resource_suite.h"

@@ -19,10 +19,10 @@
 #include "absl/time/time.h"
 #include "tests/fleet/members/member.h"
 #include "tests/support/real_time_passing.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/lock_client.h"
 #include "trivet/lock/once_options.h"
+#include "trivet/locks.h"
 
 namespace trivet::fleet {
 namespace {

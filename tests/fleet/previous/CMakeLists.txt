@@ -39,7 +39,7 @@ add_program(devices ${source}/examples/16_device_states/main.cc
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 add_subdirectory(../members members)
 
-# Example 15 of 0.10 writes the stores that tests/cluster/adopt.py adopts.
+# Example 15 of 0.10 writes the stores that tests/parts/cluster/adopt.py adopts.
 set(before_cluster ${PROJECT_BINARY_DIR}/before_cluster)
 unpack(934db39f:examples/15_own_server ${before_cluster})
 add_program(kv_server_before_cluster ${before_cluster}/main.cc

@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "trivet/adapters/elected/elected.h"
 #include "trivet/host/transport.h"
+#include "trivet/parts/roles/elected.h"
 
 namespace {
 

@@ -2,8 +2,8 @@
 #include <memory>
 
 #include "absl/status/status.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/parts/locks/locks.h"
 
 int main() {
   const auto locks =

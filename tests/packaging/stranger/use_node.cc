@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "trivet/adapters/node/node.h"
+#include "trivet/parts/node/node.h"
 
 int main() { return trivet::Node::Open({}).ok() ? 0 : 1; }

@@ -4,8 +4,8 @@
 #include <string>
 
 #include "absl/strings/match.h"
-#include "trivet/adapters/elected/elected.h"
 #include "trivet/host/transport.h"
+#include "trivet/parts/roles/elected.h"
 
 namespace {
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "absl/status/status.h"
-#include "trivet/adapters/server/server.h"
+#include "trivet/server.h"
 
 int main() {
   const auto node = trivet::Node::Open({});

@@ -17,12 +17,12 @@
 #include "absl/status/statusor.h"
 #include "boost/asio/io_context.hpp"
 #include "boost/asio/post.hpp"
-#include "trivet/adapters/asio/asio_service.h"
 #include "trivet/adapters/thread/thread_executor.h"
 #include "trivet/config.h"
-#include "trivet/host/ending.h"
 #include "trivet/host/executor.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/internal/asio_service.h"
+#include "trivet/internal/ending.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -18,9 +18,9 @@
 #include "absl/status/statusor.h"
 #include "boost/asio/io_context.hpp"
 #include "trivet/adapters/asio/asio_executor.h"
-#include "trivet/adapters/asio/asio_service.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
 #include "trivet/config.h"
+#include "trivet/internal/asio_service.h"
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 

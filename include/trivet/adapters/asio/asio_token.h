@@ -22,9 +22,9 @@
 #include "boost/asio/post.hpp"
 #include "boost/asio/query.hpp"
 #include "boost/asio/system_executor.hpp"
-#include "trivet/adapters/asio/asio_service.h"
 #include "trivet/config.h"
 #include "trivet/host/completion.h"  // IWYU pragma: export
+#include "trivet/internal/asio_service.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -11,7 +11,7 @@
 // connection errors. RegisterStore in register_store.h adds a scheme of your
 // own.
 //
-// The implementation is in src/facades/urls.
+// The implementation is in src/adapters/backends.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_OPEN_LOCK_BACKEND_H_
 #define TRIVET_ADAPTERS_BACKENDS_OPEN_LOCK_BACKEND_H_

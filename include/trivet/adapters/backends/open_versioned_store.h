@@ -2,7 +2,7 @@
 //
 // OpenVersionedStore: opens a VersionedStore from a URL.
 //
-// The implementation is in src/facades/urls.
+// The implementation is in src/adapters/backends.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_OPEN_VERSIONED_STORE_H_
 #define TRIVET_ADAPTERS_BACKENDS_OPEN_VERSIONED_STORE_H_

@@ -4,7 +4,7 @@
 // OpenLockBackend and OpenVersionedStore then open it like trivet's stores.
 // src/manual/extend/host-interfaces.md has a complete example.
 //
-// The implementation is in src/facades/urls.
+// The implementation is in src/adapters/backends.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_REGISTER_STORE_H_
 #define TRIVET_ADAPTERS_BACKENDS_REGISTER_STORE_H_

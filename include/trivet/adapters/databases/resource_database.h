@@ -19,7 +19,7 @@
 //
 // Thread safety: thread-safe.
 //
-// The implementation is in src/databases.
+// The implementation is in src/parts/databases.
 
 #ifndef TRIVET_ADAPTERS_DATABASES_RESOURCE_DATABASE_H_
 #define TRIVET_ADAPTERS_DATABASES_RESOURCE_DATABASE_H_
@@ -32,9 +32,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "trivet/adapters/databases/database.h"
-#include "trivet/adapters/databases/databases.h"
 #include "trivet/config.h"
+#include "trivet/parts/databases/database.h"
+#include "trivet/parts/databases/databases.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 

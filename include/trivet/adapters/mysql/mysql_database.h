@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // MysqlDatabase: lets a database of MySQL 8.0.30 or MariaDB 10.5.2, or newer,
-// take part in a DatabaseTransaction. See trivet/adapters/databases/databases.h
+// take part in a DatabaseTransaction. See trivet/parts/databases/databases.h
 // and src/manual/stores/mysql.md.
 //
 // If one of your statements fails, the transaction's commit fails too. Only
@@ -21,10 +21,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "trivet/adapters/databases/database.h"
-#include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/mysql/mysql_options.h"
 #include "trivet/config.h"
+#include "trivet/parts/databases/database.h"
+#include "trivet/parts/databases/databases.h"
 
 // libmariadb's own name for a MYSQL.
 struct st_mysql;  // NOLINT(readability-identifier-naming)

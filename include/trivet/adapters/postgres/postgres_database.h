@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // PostgresDatabase: lets a PostgreSQL database, version 13 or newer, take part
-// in a DatabaseTransaction. See trivet/adapters/databases/databases.h.
+// in a DatabaseTransaction. See trivet/parts/databases/databases.h.
 //
 // The server needs max_prepared_transactions above 0, unless this database is
 // the commit point. A commit point needs the following table in
@@ -32,10 +32,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "trivet/adapters/databases/database.h"
-#include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/config.h"
+#include "trivet/parts/databases/database.h"
+#include "trivet/parts/databases/databases.h"
 
 struct pg_conn;    // libpq's own name for a PGconn.
 struct pg_result;  // And for a PGresult.

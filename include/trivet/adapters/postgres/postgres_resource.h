@@ -33,9 +33,9 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "trivet/adapters/databases/sql_session.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/config.h"
+#include "trivet/parts/databases/sql_session.h"
 #include "trivet/txn/resource.h"
 
 namespace trivet {

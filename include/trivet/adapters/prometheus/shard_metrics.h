@@ -15,7 +15,7 @@
 #include <string>
 
 #include "trivet/config.h"
-#include "trivet/shards/shard_node.h"
+#include "trivet/parts/shards/shard_node.h"
 
 namespace prometheus {
 class Collectable;

@@ -19,9 +19,9 @@
 #include <string>
 #include <type_traits>
 
-#include "trivet/adapters/databases/databases.h"
 #include "trivet/config.h"
 #include "trivet/host/transport.h"
+#include "trivet/parts/databases/databases.h"
 #include "trivet/txn/coordinator.h"
 #include "trivet/txn/participant.h"
 #include "trivet/txn/role_status.h"

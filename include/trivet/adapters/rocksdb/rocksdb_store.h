@@ -42,14 +42,14 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "trivet/adapters/rocksdb/internal/backup.h"
-#include "trivet/adapters/rocksdb/internal/backup_mark.h"
-#include "trivet/adapters/rocksdb/internal/database.h"
-#include "trivet/adapters/rocksdb/internal/option_checks.h"
-#include "trivet/adapters/rocksdb/internal/verify.h"
 #include "trivet/adapters/rocksdb/rocksdb_options.h"  // IWYU pragma: export
 #include "trivet/config.h"
-#include "trivet/embed/key_value_store.h"
+#include "trivet/internal/rocksdb/backup.h"
+#include "trivet/internal/rocksdb/backup_mark.h"
+#include "trivet/internal/rocksdb/database.h"
+#include "trivet/internal/rocksdb/option_checks.h"
+#include "trivet/internal/rocksdb/verify.h"
+#include "trivet/parts/embed/key_value_store.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

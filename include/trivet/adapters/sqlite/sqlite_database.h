@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // SqliteDatabase: lets a SQLite file take part in a DatabaseTransaction. See
-// trivet/adapters/databases/databases.h.
+// trivet/parts/databases/databases.h.
 //
 // SQLite cannot prepare, so a SQLite file is always the commit point, and a
 // transaction can include only one such file. Changes to attached files are not
@@ -20,9 +20,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "trivet/adapters/databases/database.h"
-#include "trivet/adapters/databases/databases.h"
 #include "trivet/config.h"
+#include "trivet/parts/databases/database.h"
+#include "trivet/parts/databases/databases.h"
 
 struct sqlite3;
 

@@ -39,7 +39,7 @@
 
 #include "absl/status/status.h"
 #include "trivet/config.h"
-#include "trivet/embed/key_value_store.h"
+#include "trivet/parts/embed/key_value_store.h"
 #include "trivet/testing/conformance/pace.h"
 #include "trivet/testing/conformance/promise.h"
 

@@ -42,8 +42,8 @@
 #include "absl/status/status.h"
 #include "trivet/config.h"
 #include "trivet/host/executor.h"
-#include "trivet/shards/shard_host.h"
-#include "trivet/shards/shard_node.h"
+#include "trivet/parts/shards/shard_host.h"
+#include "trivet/parts/shards/shard_node.h"
 #include "trivet/testing/conformance/pace.h"
 #include "trivet/testing/conformance/promise.h"
 

@@ -20,15 +20,15 @@
 #include "src/adapters/postgres/database/postgres_result_watch.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_waits.h"
-#include "src/databases/retry_cause.h"
-#include "src/databases/statement_watch.h"
 #include "src/internal/quoted.h"
 #include "src/internal/random.h"
 #include "src/internal/sql_state.h"
 #include "src/internal/status.h"
+#include "src/parts/databases/retry_cause.h"
+#include "src/parts/databases/statement_watch.h"
 #include "src/txn/outcome.h"
-#include "trivet/adapters/databases/database.h"
 #include "trivet/adapters/postgres/postgres_database.h"
+#include "trivet/parts/databases/database.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

@@ -14,8 +14,8 @@
 #include "src/adapters/postgres/database/postgres_branch_limits.h"
 #include "src/adapters/postgres/database/postgres_own_connection.h"
 #include "src/adapters/postgres/database/postgres_planned_checks.h"
-#include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
+#include "trivet/parts/databases/database.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

@@ -15,12 +15,12 @@
 #include "absl/strings/strip.h"
 #include "absl/strings/substitute.h"
 #include "src/adapters/postgres/postgres_query.h"
-#include "src/databases/assumptions.h"
-#include "src/databases/decision_format.h"
-#include "src/databases/decisions.h"
-#include "src/databases/row_retention.h"
 #include "src/internal/random.h"
-#include "trivet/adapters/databases/database.h"
+#include "src/parts/databases/assumptions.h"
+#include "src/parts/databases/decision_format.h"
+#include "src/parts/databases/decisions.h"
+#include "src/parts/databases/row_retention.h"
+#include "trivet/parts/databases/database.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

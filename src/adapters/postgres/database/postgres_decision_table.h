@@ -14,8 +14,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/adapters/postgres/database/postgres_own_connection.h"
-#include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
+#include "trivet/parts/databases/database.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

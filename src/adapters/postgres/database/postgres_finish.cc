@@ -16,7 +16,7 @@
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/internal/quoted.h"
 #include "src/io/poll_loop.h"
-#include "trivet/adapters/databases/database.h"
+#include "trivet/parts/databases/database.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

@@ -9,8 +9,8 @@
 
 #include "absl/status/status.h"
 #include "src/adapters/postgres/database/postgres_own_connection.h"
-#include "trivet/adapters/databases/database.h"
 #include "trivet/config.h"
+#include "trivet/parts/databases/database.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -12,7 +12,7 @@
 #include "src/adapters/postgres/database/postgres_own_connection.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
-#include "src/databases/inventory.h"
+#include "src/parts/databases/inventory.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 
 namespace trivet {

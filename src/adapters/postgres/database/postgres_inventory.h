@@ -10,10 +10,10 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/databases/inventory.h"
-#include "trivet/adapters/databases/database.h"
+#include "src/parts/databases/inventory.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/config.h"
+#include "trivet/parts/databases/database.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

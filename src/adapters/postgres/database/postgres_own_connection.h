@@ -26,10 +26,10 @@
 #include "src/adapters/postgres/postgres_blocking_connection.h"
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
-#include "src/databases/shared_call.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex.h"
 #include "src/io/primary_watch.h"
+#include "src/parts/databases/shared_call.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
 

@@ -9,8 +9,8 @@
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "src/adapters/postgres/postgres_result.h"
-#include "src/databases/statement_watch.h"
 #include "src/internal/sql_state.h"
+#include "src/parts/databases/statement_watch.h"
 #include "trivet/adapters/postgres/postgres_database.h"
 
 namespace trivet {

@@ -15,13 +15,13 @@
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_resource_statements.h"
-#include "src/databases/sql_votes.h"
 #include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/io/poll_loop.h"
-#include "trivet/adapters/databases/sql_session.h"
+#include "src/parts/databases/resource/sql_votes.h"
 #include "trivet/adapters/postgres/postgres_resource.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/parts/databases/sql_session.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

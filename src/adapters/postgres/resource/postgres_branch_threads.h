@@ -36,14 +36,14 @@
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_resource_statements.h"
 #include "src/adapters/postgres/resource/postgres_row_watch.h"
-#include "src/databases/expiry_clock.h"
-#include "src/databases/sql_votes.h"
 #include "src/internal/mutex.h"
 #include "src/io/background_thread.h"
-#include "trivet/adapters/databases/sql_session.h"
+#include "src/parts/databases/resource/expiry_clock.h"
+#include "src/parts/databases/resource/sql_votes.h"
 #include "trivet/adapters/postgres/postgres_resource.h"
 #include "trivet/config.h"
 #include "trivet/host/monotonic_time.h"
+#include "trivet/parts/databases/sql_session.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

@@ -39,9 +39,9 @@
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/postgres_target.h"
 #include "src/internal/mutex.h"
-#include "trivet/adapters/databases/sql_session.h"
 #include "trivet/config.h"
 #include "trivet/host/log_store.h"
+#include "trivet/parts/databases/sql_session.h"
 #include "trivet/txn/resource.h"
 #include "trivet/txn/transaction.h"
 

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/databases/sql_markers.h"
+#include "src/parts/databases/resource/sql_markers.h"
 #include "src/txn/audit/markers.h"
 #include "src/txn/repair/resource_data.h"
 #include "trivet/adapters/postgres/postgres_options.h"

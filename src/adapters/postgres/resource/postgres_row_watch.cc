@@ -21,10 +21,10 @@
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/adapters/postgres/resource/postgres_fenced_connection.h"
 #include "src/adapters/postgres/resource/postgres_markers.h"
-#include "src/databases/sql_votes.h"
 #include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
 #include "src/io/poll_loop.h"
+#include "src/parts/databases/resource/sql_votes.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
 

@@ -21,7 +21,7 @@
 #include "src/adapters/postgres/postgres_query.h"
 #include "src/internal/quoted.h"
 #include "src/internal/sql_state.h"
-#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/parts/databases/sql_session.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

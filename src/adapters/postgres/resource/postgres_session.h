@@ -16,8 +16,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "src/adapters/postgres/postgres_query.h"
-#include "trivet/adapters/databases/sql_session.h"
 #include "trivet/config.h"
+#include "trivet/parts/databases/sql_session.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

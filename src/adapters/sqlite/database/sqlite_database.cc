@@ -24,17 +24,17 @@
 #include "src/adapters/sqlite/connection.h"
 #include "src/adapters/sqlite/connection_count.h"
 #include "src/adapters/sqlite/file_checks.h"
-#include "src/databases/assumptions.h"
-#include "src/databases/decisions.h"
-#include "src/databases/retry_cause.h"
-#include "src/databases/row_retention.h"
-#include "src/databases/statement_watch.h"
 #include "src/internal/fork_generation.h"
 #include "src/internal/mutex.h"
 #include "src/internal/quoted.h"
+#include "src/parts/databases/assumptions.h"
+#include "src/parts/databases/decisions.h"
+#include "src/parts/databases/retry_cause.h"
+#include "src/parts/databases/row_retention.h"
+#include "src/parts/databases/statement_watch.h"
 #include "src/txn/outcome.h"
-#include "trivet/adapters/databases/database.h"
-#include "trivet/adapters/databases/databases.h"
+#include "trivet/parts/databases/database.h"
+#include "trivet/parts/databases/databases.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -180,7 +180,7 @@ class SqliteBranch final : public DatabaseBranch {
   }
 
   // SQLite keeps only the result of the latest call, and has no hook for the
-  // errors of one connection; see src/databases/DESIGN.md.
+  // errors of one connection; see src/parts/databases/DESIGN.md.
   absl::Status CheckStatements() override {
     // This call passes the latest error to `watch_`.
     SqliteDatabase::StatusOfStatement(connection_, sqlite3_errcode(connection_))

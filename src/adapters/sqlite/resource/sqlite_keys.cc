@@ -10,10 +10,10 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/databases/sql_markers.h"
-#include "src/databases/sql_refusals.h"
-#include "src/databases/sql_votes.h"
-#include "trivet/adapters/databases/sql_session.h"
+#include "src/parts/databases/resource/sql_markers.h"
+#include "src/parts/databases/resource/sql_refusals.h"
+#include "src/parts/databases/resource/sql_votes.h"
+#include "trivet/parts/databases/sql_session.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

@@ -18,9 +18,9 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "src/databases/sql_markers.h"
-#include "trivet/adapters/databases/sql_session.h"
+#include "src/parts/databases/resource/sql_markers.h"
 #include "trivet/config.h"
+#include "trivet/parts/databases/sql_session.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "src/databases/sql_markers.h"
+#include "src/parts/databases/resource/sql_markers.h"
 #include "src/txn/audit/markers.h"
 #include "src/txn/repair/resource_data.h"
 #include "trivet/config.h"

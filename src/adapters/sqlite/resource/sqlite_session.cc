@@ -16,7 +16,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "src/internal/quoted.h"
-#include "trivet/adapters/databases/sql_session.h"
+#include "trivet/parts/databases/sql_session.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

@@ -17,8 +17,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "src/internal/hash_tables.h"
-#include "trivet/adapters/databases/sql_session.h"
 #include "trivet/config.h"
+#include "trivet/parts/databases/sql_session.h"
 
 namespace trivet {
 TRIVET_NAMESPACE_BEGIN

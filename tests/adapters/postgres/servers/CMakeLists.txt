@@ -13,6 +13,13 @@ trivet_test(
            PostgresVersionedStore_* PostgresReservationTest.*)
 if(TARGET trivet_databases)
   target_sources(postgres_servers_test PRIVATE postgres_primary_test.cc)
+  trivet_test(
+    NAME postgres_resource_test
+    SOURCES postgres_refusal_test.cc postgres_resource_conformance_test.cc
+            postgres_resource_test.cc
+    DEPS ${deps} trivet::file trivet::inprocess
+    LABELS servers TIMEOUT 300
+    TOGETHER PostgresResource_*)
 endif()
 trivet_test(
   NAME postgres_nemesis_test

@@ -19,7 +19,7 @@
 #include "tests/support/lease_calls.h"
 #include "tests/support/manual_sql.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/backends/locks.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 namespace postgres_failover_test {

@@ -21,11 +21,11 @@
 #include "tests/support/manual_sql.h"
 #include "tests/support/real_time.h"
 #include "tests/support/temp_dir.h"
-#include "trivet/adapters/databases/databases.h"
 #include "trivet/adapters/postgres/postgres_database.h"
 #include "trivet/adapters/postgres/postgres_options.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/parts/databases/databases.h"
 
 namespace trivet {
 namespace postgres_primary_test {

@@ -22,7 +22,7 @@ if(NOT TARGET trivet_redis_mutants)
   return()
 endif()
 add_executable(redis_mutants redis_eviction_test.cc redis_groups.cc redis_takeover_test.cc
-                             ../../databases/servers/planted_main.cc)
+                             ../../../mutants/planted_main.cc)
 target_include_directories(redis_mutants PRIVATE ${PROJECT_SOURCE_DIR})
 target_compile_options(redis_mutants PRIVATE ${TRIVET_TEST_OPTIONS})
 target_link_libraries(redis_mutants PRIVATE trivet_redis_mutants GTest::gmock

@@ -22,7 +22,6 @@
 #include "tests/servers/tls_servers.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/host/completion.h"
 #include "trivet/host/executor.h"
@@ -30,6 +29,7 @@
 #include "trivet/lock/lock_backend.h"
 #include "trivet/lock/lock_client.h"
 #include "trivet/lock/lock_observer.h"
+#include "trivet/parts/locks/locks.h"
 #include "trivet/testing/conformance/gtest.h"
 #include "trivet/testing/conformance/lock_backend_suite.h"
 

@@ -11,10 +11,10 @@
 #include "tests/servers/redis_server.h"
 #include "tests/servers/tcp_proxy.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/host/monotonic_time.h"
 #include "trivet/lock/fencing_token.h"
 #include "trivet/lock/leader_election.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 namespace redis_leader_test {

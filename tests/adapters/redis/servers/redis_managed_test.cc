@@ -25,9 +25,9 @@
 #include "tests/servers/store_at_url.h"
 #include "tests/support/lease_calls.h"
 #include "tests/support/real_time.h"
-#include "trivet/adapters/backends/locks.h"
 #include "trivet/adapters/redis/redis_options.h"
 #include "trivet/lock/lock_backend.h"
+#include "trivet/parts/locks/locks.h"
 
 namespace trivet {
 namespace redis_managed_test {

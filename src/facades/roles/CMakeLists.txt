@@ -1,8 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-# Elected roles without any store, for a program that has a log of its own.
-trivet_library(
-  NAME roles
-  SOURCES elected.cc election.cc home.cc log_memory.cc role_events.cc siblings.cc
-  HEADERS adapters/elected
-  PUBLIC_DEPS trivet::txn trivet::locks
-  PRIVATE_DEPS absl::cleanup absl::cord)
