@@ -2,7 +2,8 @@
 # Elected roles without any store, for a program that has a log of its own.
 trivet_library(
   NAME roles
-  SOURCES elected.cc election.cc home.cc log_memory.cc role_events.cc siblings.cc
+  SOURCES coordinator_kind.cc elected.cc election.cc home.cc log_memory.cc
+          participant_kind.cc role_events.cc siblings.cc terms.cc
   PUBLIC_DEPS trivet::txn trivet::locks
   PRIVATE_DEPS absl::cleanup absl::cord)
 

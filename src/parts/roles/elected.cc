@@ -32,8 +32,10 @@
 #include "src/internal/wait.h"
 #include "src/parts/roles/call_intake.h"
 #include "src/parts/roles/election.h"
-#include "src/parts/roles/host_role_log.h"
+#include "src/parts/roles/open_role.h"
+#include "src/parts/roles/own_role_log.h"
 #include "src/parts/roles/role_format.h"
+#include "src/parts/roles/role_kind.h"
 #include "src/parts/roles/role_log.h"
 #include "src/parts/roles/siblings.h"
 #include "src/parts/roles/terms.h"
@@ -127,7 +129,7 @@ class ElectedRole::Impl : public internal::ForkGuard {
     absl::StatusOr<internal::RoleStore> store = find(options);
     if (!store.ok()) return store.status();
     if (store->log == nullptr)
-      store->log = std::make_unique<internal::HostRoleLog>(options.open_log);
+      store->log = std::make_unique<internal::OwnRoleLog>(options.open_log);
     return internal::MakeForkSafe<Impl>(std::move(network), std::move(name),
                                         std::move(options), *std::move(store),
                                         events);
@@ -140,13 +142,10 @@ class ElectedRole::Impl : public internal::ForkGuard {
         election_(name_, std::move(options), std::move(store), events,
                   network_.executor) {}
 
-  // Starts to compete for the role. At the start of each term, `open` creates
-  // the Coordinator or Participant. For a coordinator, `resource` is null.
-  template <typename Role>
-  absl::Status Start(Resource* resource,
-                     typename internal::TermsOf<Role>::Open open) {
-    terms_ = std::make_unique<internal::TermsOf<Role>>(
-        network_, name_, &election_, resource, std::move(open));
+  // Starts to compete for the role.
+  absl::Status Start(std::unique_ptr<internal::RoleKind> kind) {
+    terms_ = std::make_unique<internal::Terms>(network_, name_, &election_,
+                                               std::move(kind));
     // A standby reserves the name too, because it may be elected at any time.
     const absl::Status taken = reservation_.TakeName(
         network_.transport, name_, internal::Reservation::NameUser::kRole,
@@ -157,20 +156,21 @@ class ElectedRole::Impl : public internal::ForkGuard {
           return terms_->Run(log, lease);
         },
         [this] { return terms_->Check(); },
-        [this] { return terms_->CheckFence(); });
+        [this] { return terms_->kind().CheckFence(); });
+    const bool is_coordinator = terms_->kind().resource() == nullptr;
     if (started.ok() && network_.is_in_process)
-      sibling_.emplace(network_.transport, name_, resource == nullptr,
-                       &election_);
+      sibling_.emplace(network_.transport, name_, is_coordinator, &election_);
     if (started.ok())
       election_.events().StartPolling([this] { return FindProblems(); });
     return Named(started);
   }
 
-  // REQUIRES: Start was called with the same Role.
+  // REQUIRES: Start has got the RoleKind of `Role`.
   template <typename Role>
   bool With(absl::FunctionRef<void(Role&)> use) const {
-    return !IsForked() &&
-           static_cast<const internal::TermsOf<Role>&>(*terms_).With(use);
+    return !IsForked() && terms_->With([use](const internal::OpenRole& open) {
+      use(internal::OpenRoleOf<Role>::Get(open));
+    });
   }
 
   RoleStatus Status() const {
@@ -426,13 +426,15 @@ ElectedCoordinator::StartWith(StoreFinder find, RoleNetwork network,
   Impl* const impl = created->get();
   options.event_log = impl->election().events().log_for_terms();
   impl->TakeRequests(options);
-  status = impl->Start<Coordinator>(nullptr, [impl, options](LogStore* log) {
+  const auto open = [impl, options](LogStore* log) {
     const RoleNetwork& net = impl->network();
     auto role = Coordinator::Open(net.executor, net.transport, log,
                                   impl->name(), options);
     if (role.ok()) impl->OpenDesk(**role);
     return role;
-  });
+  };
+  status = impl->Start(
+      internal::NewCoordinatorKind(impl->name(), &impl->election(), open));
   if (!status.ok()) return status;
   impl->RouteCalls();
   return std::unique_ptr<ElectedCoordinator>(
@@ -510,13 +512,14 @@ ElectedParticipant::StartWith(StoreFinder find, RoleNetwork network,
   if (!created.ok()) return created.status();
   Impl* const impl = created->get();
   options.event_log = impl->election().events().log_for_terms();
-  status = impl->Start<Participant>(
-      resource, [impl, resource, options](LogStore* log) {
-        const RoleNetwork& net = impl->network();
-        return internal::ParticipantOpening(net.executor, net.transport, log,
-                                            resource, impl->name(), options)
-            .Await(impl->election().append_wait());
-      });
+  const auto open = [impl, resource, options](LogStore* log) {
+    const RoleNetwork& net = impl->network();
+    return internal::ParticipantOpening(net.executor, net.transport, log,
+                                        resource, impl->name(), options)
+        .Await(impl->election().append_wait());
+  };
+  status = impl->Start(internal::NewParticipantKind(
+      impl->name(), &impl->election(), resource, open));
   if (!status.ok()) return status;
   return std::unique_ptr<ElectedParticipant>(
       new ElectedParticipant(*std::move(created)));

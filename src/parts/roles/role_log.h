@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // RoleLog: the interface through which an elected role opens and reads its log.
-// The library trivet::elected implements it for URLs, and HostRoleLog
+// The library trivet::elected implements it for URLs, and OwnRoleLog
 // implements it for ElectedOptions::open_log.
 //
 // Thread safety: thread-safe.

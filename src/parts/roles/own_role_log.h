@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// HostRoleLog: the RoleLog that opens a role's log by calling the user's
+// OwnRoleLog: the RoleLog that opens a role's log by calling the user's
 // function ElectedOptions::open_log.
 //
 // Thread safety: thread-safe.
 
-#ifndef TRIVET_SRC_PARTS_ROLES_HOST_ROLE_LOG_H_
-#define TRIVET_SRC_PARTS_ROLES_HOST_ROLE_LOG_H_
+#ifndef TRIVET_SRC_PARTS_ROLES_OWN_ROLE_LOG_H_
+#define TRIVET_SRC_PARTS_ROLES_OWN_ROLE_LOG_H_
 
 #include <atomic>
 #include <memory>
@@ -25,9 +25,9 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal {
 
-class HostRoleLog final : public RoleLog {
+class OwnRoleLog final : public RoleLog {
  public:
-  explicit HostRoleLog(ElectedOptions::OpenLog open) : open_(std::move(open)) {}
+  explicit OwnRoleLog(ElectedOptions::OpenLog open) : open_(std::move(open)) {}
 
   absl::StatusOr<OpenedLog> Open(const std::string& name,
                                  bool create) const override {
@@ -59,4 +59,4 @@ class HostRoleLog final : public RoleLog {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_PARTS_ROLES_HOST_ROLE_LOG_H_
+#endif  // TRIVET_SRC_PARTS_ROLES_OWN_ROLE_LOG_H_
