@@ -41,8 +41,8 @@ trivet_library(
           participant/participant_votes.cc
           participant/resource_claim.cc
           repair/data_audit.cc
-          repair/host_data.cc
-          repair/host_log.cc
+          repair/own_data.cc
+          repair/own_log.cc
           repair/log_source.cc
           repair/losses.cc
           repair/repair.cc

@@ -17,9 +17,9 @@
 #include "src/internal/status.h"
 #include "src/txn/audit/markers.h"
 #include "src/txn/peer_table.h"
-#include "src/txn/repair/host_data.h"
-#include "src/txn/repair/host_log.h"
 #include "src/txn/repair/losses.h"
+#include "src/txn/repair/own_data.h"
+#include "src/txn/repair/own_log.h"
 #include "src/txn/repair/source.h"
 #include "src/txn/repair/transactions.h"
 #include "trivet/host/log_store.h"
@@ -83,7 +83,7 @@ struct HostRoles {
     absl::Status status = CheckArguments(roles, options);
     for (const StoppedRole& role : roles) {
       if (!status.ok()) break;
-      auto log = std::make_unique<HostLog>(&role, &options);
+      auto log = std::make_unique<OwnLog>(&role, &options);
       status = log->Open();
       if (status.ok() && role.resource != nullptr)
         status = AddData(role, options, log.get());
@@ -94,7 +94,7 @@ struct HostRoles {
 
   // A participant's data must precede its log among the sources.
   absl::Status AddData(const StoppedRole& role, const RepairOptions& options,
-                       HostLog* log) {
+                       OwnLog* log) {
     if (auto* const markers =
             internal::ResourceAccess::MarkersOf(role.resource)) {
       const auto access = markers->OpenForRepair(role.name);
@@ -102,7 +102,7 @@ struct HostRoles {
       return WithContext("the resource of " + Brief(role.name),
                          access.status());
     }
-    plain.push_back(std::make_shared<HostData>(&role, &options, log));
+    plain.push_back(std::make_shared<OwnData>(&role, &options, log));
     sources.push_back(NewResourceSource(plain.back()));
     return plain.back()->Open();
   }
@@ -135,7 +135,7 @@ struct HostRoles {
   }
 
   TxnSources sources;
-  std::vector<std::shared_ptr<HostData>> plain;
+  std::vector<std::shared_ptr<OwnData>> plain;
 };
 
 StoredTransaction ToStored(const TxnId& id, const TxnReport& report) {
@@ -244,8 +244,8 @@ absl::Status RestoreCommit(const StoppedRole& participant, const TxnId& id,
                                       internal::Brief(participant.name) +
                                       " is null; RestoreCommit needs it");
   }
-  repair::HostLog log(&participant, &options);
-  repair::HostData data(&participant, &options, &log);
+  repair::OwnLog log(&participant, &options);
+  repair::OwnData data(&participant, &options, &log);
   status = log.Open();
   if (status.ok()) status = data.Open();
   return status.ok() ? data.RestoreCommit(id, work) : status;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/txn/repair/host_data.h"
+#include "src/txn/repair/own_data.h"
 
 #include <optional>
 #include <string>
@@ -15,7 +15,7 @@
 #include "src/txn/audit/markers.h"
 #include "src/txn/participant/logged_branches.h"
 #include "src/txn/participant/resource_claim.h"
-#include "src/txn/repair/host_log.h"
+#include "src/txn/repair/own_log.h"
 #include "src/txn/repair/resource_data.h"
 #include "trivet/host/log_store.h"
 #include "trivet/txn/transaction.h"
@@ -26,7 +26,7 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal::repair {
 
-absl::Status HostData::Open() {
+absl::Status OwnData::Open() {
   const auto identity = role_.resource->Identify(role_.name);
   if (identity.ok()) {
     identity_ = *identity;
@@ -54,7 +54,7 @@ absl::Status HostData::Open() {
                      ids.status());
 }
 
-std::string HostData::unread() const {
+std::string OwnData::unread() const {
   if (!is_listed_) {
     return "the prepared branches of " + Brief(role_.name) +
            "; put its current log and data back, or call AcceptLoss first";
@@ -64,7 +64,7 @@ std::string HostData::unread() const {
          "; derive its wrapper from ResourceWrapper";
 }
 
-absl::StatusOr<std::vector<ResourceData::Branch>> HostData::ListPrepared() {
+absl::StatusOr<std::vector<ResourceData::Branch>> OwnData::ListPrepared() {
   std::vector<Branch> branches;
   branches.reserve(prepared_.size());
   for (const TxnId& id : prepared_)
@@ -72,7 +72,7 @@ absl::StatusOr<std::vector<ResourceData::Branch>> HostData::ListPrepared() {
   return branches;
 }
 
-absl::StatusOr<std::string> HostData::ReviewOtherLoss(bool accept) {
+absl::StatusOr<std::string> OwnData::ReviewOtherLoss(bool accept) {
   if (!absl::IsAborted(fenced_)) return std::string();
   std::string loss =
       absl::StrCat("its fence refuses the log's epoch ", log_.epoch(),
@@ -84,7 +84,7 @@ absl::StatusOr<std::string> HostData::ReviewOtherLoss(bool accept) {
 
 // Raises the log's epoch above the resource's. The resource does not reveal its
 // epoch, so the log's epoch is doubled until Fence succeeds.
-absl::Status HostData::PassLostEpochs() {
+absl::Status OwnData::PassLostEpochs() {
   constexpr Epoch kDoubledMax = Epoch{1} << 61;
   while (absl::IsAborted(fenced_) && log_.epoch() <= kDoubledMax) {
     absl::Status claimed = log_.Amend(2 * log_.epoch() + 1,
@@ -95,14 +95,14 @@ absl::Status HostData::PassLostEpochs() {
   return fenced_;
 }
 
-bool HostData::NeedsRestoreCommit(const TxnId& id) {
+bool OwnData::NeedsRestoreCommit(const TxnId& id) {
   const LoggedBranch logged =
       LoggedBranches(log_.records()).branches[KeyOf(id)];
   return prepared_.count(id) > 0 &&
          (logged.prepared.record == nullptr || logged.IsApplied());
 }
 
-absl::Status HostData::RestoreCommit(const TxnId& id, const std::string& work) {
+absl::Status OwnData::RestoreCommit(const TxnId& id, const std::string& work) {
   const TxnKey txn = KeyOf(id);
   const LoggedBranch logged = LoggedBranches(log_.records()).branches[txn];
   const auto refuse = [&](const char* why) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "src/txn/repair/host_log.h"
+#include "src/txn/repair/own_log.h"
 
 #include <memory>
 #include <optional>
@@ -75,12 +75,12 @@ std::string DescribeOtherOwner(const TxnRecord& record,
 
 }  // namespace
 
-HostLog::HostLog(const StoppedRole* role, const RepairOptions* options)
+OwnLog::OwnLog(const StoppedRole* role, const RepairOptions* options)
     : StoredLog(role->name),
       role_(*role),
       store_(std::make_unique<AwaitedLog>(role, options)) {}
 
-absl::Status HostLog::Open() {
+absl::Status OwnLog::Open() {
   const absl::Status claimed = Claim(store_.get(), role_.epoch);
   for (const LoggedRecord& logged : records_) {
     const std::string other = DescribeOtherOwner(logged.record, role_);
@@ -92,12 +92,12 @@ absl::Status HostLog::Open() {
   return WithContext("claiming the log of " + Brief(name()), claimed);
 }
 
-LogOwner HostLog::owner() const {
+LogOwner OwnLog::owner() const {
   const LogOwner* const last = LoggedBranches(records_).owner.record;
   return last == nullptr ? LogOwner() : *last;
 }
 
-absl::Status HostLog::FenceResource(RoleIdentity* self) {
+absl::Status OwnLog::FenceResource(RoleIdentity* self) {
   auto claim = ResourceClaim::Begin(role_.resource, name());
   if (!claim.ok()) return claim.status();
   ClaimedLog claimed;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// HostData: a Resource as a repair sees it through its public methods alone.
+// OwnData: a Resource as a repair sees it through its public methods alone.
 //
 // Such a resource lists its branches only after Fence. Fencing it with the
 // wrong log's epoch would make the right log look like an old backup. So a
@@ -9,8 +9,8 @@
 //
 // Thread safety: thread-compatible.
 
-#ifndef TRIVET_SRC_TXN_REPAIR_HOST_DATA_H_
-#define TRIVET_SRC_TXN_REPAIR_HOST_DATA_H_
+#ifndef TRIVET_SRC_TXN_REPAIR_OWN_DATA_H_
+#define TRIVET_SRC_TXN_REPAIR_OWN_DATA_H_
 
 #include <set>
 #include <string>
@@ -19,7 +19,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "src/txn/repair/host_log.h"
+#include "src/txn/repair/own_log.h"
 #include "src/txn/repair/resource_data.h"
 #include "trivet/config.h"
 #include "trivet/txn/repair.h"
@@ -32,10 +32,10 @@ namespace trivet {
 TRIVET_NAMESPACE_BEGIN
 namespace internal::repair {
 
-class HostData final : public ResourceData {
+class OwnData final : public ResourceData {
  public:
   // Does not own its arguments. `log` is the log of `role`, and must be open.
-  HostData(const StoppedRole* role, const RepairOptions* options, HostLog* log)
+  OwnData(const StoppedRole* role, const RepairOptions* options, OwnLog* log)
       : role_(*role), options_(*options), log_(*log) {}
 
   // Fences the resource and lists its branches, unless a loss prevents that.
@@ -68,7 +68,7 @@ class HostData final : public ResourceData {
 
   const StoppedRole& role_;
   const RepairOptions& options_;
-  HostLog& log_;
+  OwnLog& log_;
   // Its id is empty if the resource does not implement Identify.
   Resource::Identity identity_;
   RoleIdentity self_;
@@ -83,4 +83,4 @@ class HostData final : public ResourceData {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_TXN_REPAIR_HOST_DATA_H_
+#endif  // TRIVET_SRC_TXN_REPAIR_OWN_DATA_H_

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// HostLog: a LogStore that the host has passed to a function of repair.h.
+// OwnLog: a LogStore that the host has passed to a function of repair.h.
 //
 // Thread safety: thread-compatible.
 
-#ifndef TRIVET_SRC_TXN_REPAIR_HOST_LOG_H_
-#define TRIVET_SRC_TXN_REPAIR_HOST_LOG_H_
+#ifndef TRIVET_SRC_TXN_REPAIR_OWN_LOG_H_
+#define TRIVET_SRC_TXN_REPAIR_OWN_LOG_H_
 
 #include <chrono>
 #include <memory>
@@ -54,13 +54,13 @@ T Await(const RepairOptions& options, const std::string& call, Start start) {
       ". If it is only slow, raise RepairOptions.timeout"));
 }
 
-// A HostLog claims its log only once, so a repair uses up one epoch, as an Open
+// An OwnLog claims its log only once, so a repair uses up one epoch, as an Open
 // does. If a role opens the log meanwhile, the repair's next append fails with
 // kAborted.
-class HostLog final : public StoredLog {
+class OwnLog final : public StoredLog {
  public:
   // Does not own its arguments.
-  HostLog(const StoppedRole* role, const RepairOptions* options);
+  OwnLog(const StoppedRole* role, const RepairOptions* options);
 
   // Claims the log, and checks that it is the role's.
   absl::Status Open();
@@ -91,4 +91,4 @@ class HostLog final : public StoredLog {
 TRIVET_NAMESPACE_END
 }  // namespace trivet
 
-#endif  // TRIVET_SRC_TXN_REPAIR_HOST_LOG_H_
+#endif  // TRIVET_SRC_TXN_REPAIR_OWN_LOG_H_
