@@ -70,16 +70,16 @@ MonotonicTime LockQueues::NextWakeup() const {
   MonotonicTime next = table_.NextWakeup();
   if (!caller_timers_.empty())
     next = std::min(next, caller_timers_.begin()->first.first);
-  if (!line_timers_.empty())
-    next = std::min(next, line_timers_.begin()->first.first);
+  if (!queue_timers_.empty())
+    next = std::min(next, queue_timers_.begin()->first.first);
   return next;
 }
 
 absl::Status LockQueues::WaitStatus(SessionId session) const {
   if (const Caller* const caller = FindCaller(session))
-    return caller->line->status;
-  return LineOf(session) != nullptr ? absl::OkStatus()
-                                    : table_.WaitStatus(session);
+    return caller->queue->status;
+  return QueueOf(session) != nullptr ? absl::OkStatus()
+                                     : table_.WaitStatus(session);
 }
 
 std::vector<Observation> LockQueues::FinalObservations(
@@ -102,10 +102,10 @@ std::vector<Observation> LockQueues::FinalObservations(
 void LockQueues::RunTimers() {
   while (!caller_timers_.empty() && caller_timers_.begin()->first.first <= now_)
     GiveUpAt(now_, caller_timers_.begin()->second);
-  while (!line_timers_.empty() && line_timers_.begin()->first.first <= now_) {
-    Line* const line = line_timers_.begin()->second;
-    WakeAt(kNever, line);
-    MarkDirty(line);
+  while (!queue_timers_.empty() && queue_timers_.begin()->first.first <= now_) {
+    Queue* const queue = queue_timers_.begin()->second;
+    WakeAt(kNever, queue);
+    MarkDirty(queue);
   }
   // Settle runs before the tick, so that a contender that is no longer needed
   // sends no further attempt.
@@ -115,32 +115,32 @@ void LockQueues::RunTimers() {
 }
 
 void LockQueues::Arrive(const LeaseTable::Opened& opened) {
-  auto found = lines_.find(opened.lock);
-  if (found == lines_.end()) {
-    auto fresh = std::make_unique<Line>();
+  auto found = queues_.find(opened.lock);
+  if (found == queues_.end()) {
+    auto fresh = std::make_unique<Queue>();
     fresh->lock = opened.lock;
     fresh->serial = opened.session;
     const std::string_view lock = fresh->lock;
-    found = lines_.emplace(lock, std::move(fresh)).first;
+    found = queues_.emplace(lock, std::move(fresh)).first;
   }
-  Line* const line = found->second.get();
+  Queue* const queue = found->second.get();
   const bool is_try = !opened.started.wait;
-  const bool follows_waiter = !is_try && line->waiters++ > 0;
-  if (!is_try) line->is_busy = follows_waiter || now_ < line->linger_until;
-  const auto caller = line->callers.insert(
-      line->callers.end(),
-      {opened.session, line, opened.jitter_seed, is_try, now_,
+  const bool follows_waiter = !is_try && queue->waiters++ > 0;
+  if (!is_try) queue->is_busy = follows_waiter || now_ < queue->linger_until;
+  const auto caller = queue->callers.insert(
+      queue->callers.end(),
+      {opened.session, queue, opened.jitter_seed, is_try, now_,
        is_try ? now_ : opened.started.give_up_at, opened.is_observed});
   callers_.emplace(caller->id, caller);
-  line->last_arrival = now_;
+  queue->last_arrival = now_;
   if (caller->is_observed)
     table_.Observe({caller->id, Observation::Kind::kWait}, effects_);
-  MarkDirty(line);
-  if (line->Holds() || (follows_waiter && !line->status.ok()))
+  MarkDirty(queue);
+  if (queue->Holds() || (follows_waiter && !queue->status.ok()))
     return GiveUpAt(caller->give_up_at, &*caller);
-  caller->first_attempt = follows_waiter ? 1 : line->attempts + 1;  // Q3
+  caller->first_attempt = follows_waiter ? 1 : queue->attempts + 1;  // Q3
   caller->progress = backend_->Progress();
-  line->unanswered.push_back(caller->id);
+  queue->unanswered.push_back(caller->id);
   if (is_try) return;
   GiveUpAt(std::max(caller->give_up_at, now_ + options_.request_timeout),  // Q6
            &*caller);
@@ -148,19 +148,20 @@ void LockQueues::Arrive(const LeaseTable::Opened& opened) {
 
 bool LockQueues::OnSessionEvent(const LeaseTable::SessionEvent& routed) {
   if (std::holds_alternative<LeaseMachine::MaybeFreed>(routed.event)) {
-    Line* const line = LineOf(routed.session);
-    if (line != nullptr && line->IsContender(routed.session) &&
-        line->contender.place == Contender::kAwaitsHint)
-      line->contender.place = Contender::kQueued;
+    Queue* const queue = QueueOf(routed.session);
+    if (queue != nullptr && queue->IsContender(routed.session) &&
+        queue->contender.place == Contender::kAwaitsHint)
+      queue->contender.place = Contender::kQueued;
   }
   if (!std::holds_alternative<LeaseMachine::Cancelled>(routed.event))
     return true;
   Caller* const caller = FindCaller(routed.session);
-  Line* const line = caller != nullptr ? caller->line : LineOf(routed.session);
-  if (line == nullptr) return true;
+  Queue* const queue =
+      caller != nullptr ? caller->queue : QueueOf(routed.session);
+  if (queue == nullptr) return true;
   // The contender goes on if other callers need it.
-  line->linger_until = MonotonicTime::InfinitePast();
-  MarkDirty(line);
+  queue->linger_until = MonotonicTime::InfinitePast();
+  MarkDirty(queue);
   if (caller != nullptr) Refuse(caller, absl::CancelledError("cancelled"));
   return false;
 }
@@ -172,87 +173,87 @@ void LockQueues::Settle() {
   while (true) {
     for (; next_change_ < effects_->changes.size(); ++next_change_) {
       const LeaseTable::Change& change = effects_->changes[next_change_];
-      if (Line* const line = LineOf(change.session)) OnChange(change, line);
+      if (Queue* const queue = QueueOf(change.session)) OnChange(change, queue);
     }
     while (next_request_ < requests.size()) {
       const auto request =
           requests.begin() + static_cast<ptrdiff_t>(next_request_);
-      Line* const line = LineOf(request->session);
-      if (line == nullptr || OnRequest(&*request, line)) {
+      Queue* const queue = QueueOf(request->session);
+      if (queue == nullptr || OnRequest(&*request, queue)) {
         ++next_request_;
       } else {
         requests.erase(request);
       }
     }
     if (dirty_.empty()) return;
-    Line* const line = dirty_.back();
+    Queue* const queue = dirty_.back();
     dirty_.pop_back();
-    line->is_dirty = false;
-    Advance(line);
+    queue->is_dirty = false;
+    Advance(queue);
   }
 }
 
-void LockQueues::OnChange(const LeaseTable::Change& change, Line* line) {
-  const bool is_contender = line->IsContender(change.session);
+void LockQueues::OnChange(const LeaseTable::Change& change, Queue* queue) {
+  const bool is_contender = queue->IsContender(change.session);
   if (change.state == LeaseState::kHeld && !is_contender) return;  // A renewal.
-  MarkDirty(line);
-  if (change.state == LeaseState::kAcquiring) return OnAttemptBegun(line);
-  if (change.state == LeaseState::kWaiting) return OnAttemptFailed(line);
-  if (change.state == LeaseState::kHeld) return OnGrant(change, line);
+  MarkDirty(queue);
+  if (change.state == LeaseState::kAcquiring) return OnAttemptBegun(queue);
+  if (change.state == LeaseState::kWaiting) return OnAttemptFailed(queue);
+  if (change.state == LeaseState::kHeld) return OnGrant(change, queue);
 
   bool may_refuse_others = change.state == LeaseState::kReleasing;
   if (is_contender) {
-    while (!line->callers.empty())
-      Refuse(&line->callers.front(), change.why);  // Q4
+    while (!queue->callers.empty())
+      Refuse(&queue->callers.front(), change.why);  // Q4
     // A refused try has left nothing in the store.
-    may_refuse_others &= line->contender.place != Contender::kTries ||
-                         line->state == State::kAsking ||
-                         !absl::IsDeadlineExceeded(line->status);
-    line->BecomeFree();
-  } else if (change.session == line->session) {
-    OnLeaseEnded(line);
+    may_refuse_others &= queue->contender.place != Contender::kTries ||
+                         queue->state == State::kAsking ||
+                         !absl::IsDeadlineExceeded(queue->status);
+    queue->BecomeFree();
+  } else if (change.session == queue->session) {
+    OnLeaseEnded(queue);
   } else {
-    --line->releases;
+    --queue->releases;
   }
   if (may_refuse_others) {
-    ++line->releases;
+    ++queue->releases;
   } else {
     acquisitions_.erase(change.session);
   }
-  if (line->releases == 0 && now_ < line->yield_until)
-    line->yield_until =
+  if (queue->releases == 0 && now_ < queue->yield_until)
+    queue->yield_until =
         now_ + (traits_.notifies ? kYieldForHint : kYieldForPoll);
 }
 
-void LockQueues::OnAttemptBegun(Line* line) {
-  ++line->attempts;
-  line->state = State::kAsking;
-  line->contender.may_meet_release = line->releases > 0;
-  if (line->contender.may_meet_release) return;
+void LockQueues::OnAttemptBegun(Queue* queue) {
+  ++queue->attempts;
+  queue->state = State::kAsking;
+  queue->contender.may_meet_release = queue->releases > 0;
+  if (queue->contender.may_meet_release) return;
   // Q6: the attempt that answers a try is never cut short.
-  for (const SessionId id : line->unanswered) {
+  for (const SessionId id : queue->unanswered) {
     Caller* const caller = FindCaller(id);
     if (caller != nullptr && caller->is_try) GiveUpAt(kNever, caller);
   }
 }
 
-void LockQueues::OnAttemptFailed(Line* line) {
-  line->state = State::kWaiting;
-  line->attempt_ended = now_;
-  line->status = table_.WaitStatus(line->session);
-  if (!absl::IsDeadlineExceeded(line->status))
-    return AnswerCallers(kAnswersAll, line);  // Q4
-  if (line->contender.may_meet_release)
-    return AnswerCallers(kAnswersNone, line);  // Q3
-  line->turn_began = kNever;
-  AnswerCallers(line->attempts, line);
+void LockQueues::OnAttemptFailed(Queue* queue) {
+  queue->state = State::kWaiting;
+  queue->attempt_ended = now_;
+  queue->status = table_.WaitStatus(queue->session);
+  if (!absl::IsDeadlineExceeded(queue->status))
+    return AnswerCallers(kAnswersAll, queue);  // Q4
+  if (queue->contender.may_meet_release)
+    return AnswerCallers(kAnswersNone, queue);  // Q3
+  queue->turn_began = kNever;
+  AnswerCallers(queue->attempts, queue);
 }
 
-void LockQueues::OnGrant(const LeaseTable::Change& change, Line* line) {
-  TRIVET_INVARIANT(line->Contends(), "Q2");
-  const bool has_caller = !line->callers.empty();
+void LockQueues::OnGrant(const LeaseTable::Change& change, Queue* queue) {
+  TRIVET_INVARIANT(queue->Contends(), "Q2");
+  const bool has_caller = !queue->callers.empty();
   if (has_caller) {  // Q1
-    Caller* const first = &line->callers.front();
+    Caller* const first = &queue->callers.front();
     if (first->id != change.session)
       effects_->answers.push_back(
           {first->id, absl::OkStatus(), change.session});
@@ -264,26 +265,27 @@ void LockQueues::OnGrant(const LeaseTable::Change& change, Line* line) {
     table_.ObserveLease(change.session, now_);
     Remove(first);
   }
-  line->state = has_caller ? State::kHeld : State::kUnclaimed;
-  line->turn_began = std::min(line->turn_began, now_);
-  line->status = held_here_;
-  AnswerCallers(kAnswersAll, line);
+  queue->state = has_caller ? State::kHeld : State::kUnclaimed;
+  queue->turn_began = std::min(queue->turn_began, now_);
+  queue->status = held_here_;
+  AnswerCallers(kAnswersAll, queue);
 }
 
-void LockQueues::OnLeaseEnded(Line* line) {
-  line->BecomeFree();
-  if (!line->callers.empty()) line->status = released_here_;
-  if (traits_.fair || line->callers.empty() || now_ < line->turn_began + kTurn)
+void LockQueues::OnLeaseEnded(Queue* queue) {
+  queue->BecomeFree();
+  if (!queue->callers.empty()) queue->status = released_here_;
+  if (traits_.fair || queue->callers.empty() ||
+      now_ < queue->turn_began + kTurn)
     return;
-  line->turn_began = kNever;
+  queue->turn_began = kNever;
   // OnChange shortens this pause when the release has ended.
-  line->yield_until = now_ + options_.request_timeout;
+  queue->yield_until = now_ + options_.request_timeout;
 }
 
-bool LockQueues::OnRequest(LeaseTable::Request* request, Line* line) const {
-  Contender& contender = line->contender;
+bool LockQueues::OnRequest(LeaseTable::Request* request, Queue* queue) const {
+  Contender& contender = queue->contender;
   if (request->request.method == LeaseGroup::Method::kAcquire) {
-    if (contender.place == Contender::kTries && line->waiters > 0)
+    if (contender.place == Contender::kTries && queue->waiters > 0)
       contender.place = Contender::kQueued;
     request->intent = {contender.place == Contender::kTries,
                        now_ - contender.since};
@@ -292,92 +294,93 @@ bool LockQueues::OnRequest(LeaseTable::Request* request, Line* line) const {
   // L6: at most one AwaitRelease may be outstanding. After Advance has sent the
   // machine a hint, the machine asks for another, although the store has not
   // answered the first.
-  if (!line->Contends() || contender.place != Contender::kQueued) return false;
+  if (!queue->Contends() || contender.place != Contender::kQueued) return false;
   contender.place = Contender::kAwaitsHint;
   return true;
 }
 
-// --- Lines -------------------------------------------------------------------
+// --- Queues ------------------------------------------------------------------
 
-void LockQueues::Advance(Line* line) {
-  WakeAt(kNever, line);
-  if (line->state == State::kUnclaimed)
-    Send(line->session, LeaseMachine::ReleaseRequested{});  // Q1
-  if (line->Holds()) return;
-  const bool is_free = line->state == State::kFree;
-  if (line->callers.empty()) {
-    line->unanswered.clear();
-    line->yield_until = MonotonicTime::InfinitePast();
-    if (is_free) line->status = absl::OkStatus();
-    // Q5: the line lingers after its last caller has left. If it has no
+void LockQueues::Advance(Queue* queue) {
+  WakeAt(kNever, queue);
+  if (queue->state == State::kUnclaimed)
+    Send(queue->session, LeaseMachine::ReleaseRequested{});  // Q1
+  if (queue->Holds()) return;
+  const bool is_free = queue->state == State::kFree;
+  if (queue->callers.empty()) {
+    queue->unanswered.clear();
+    queue->yield_until = MonotonicTime::InfinitePast();
+    if (is_free) queue->status = absl::OkStatus();
+    // Q5: the queue lingers after its last caller has left. If it has no
     // contender, it stays only to notice whether another waiter follows soon.
-    if (now_ < line->linger_until && (is_free || line->is_busy)) {
-      WakeAt(line->linger_until, line);
+    if (now_ < queue->linger_until && (is_free || queue->is_busy)) {
+      WakeAt(queue->linger_until, queue);
     } else if (!is_free) {
-      Send(line->session, LeaseMachine::Cancelled{});
-    } else if (line->releases == 0) {
-      lines_.erase(lines_.find(line->lock));
+      Send(queue->session, LeaseMachine::Cancelled{});
+    } else if (queue->releases == 0) {
+      queues_.erase(queues_.find(queue->lock));
     }
     return;
   }
-  if (line->state == State::kAsking) return;
-  const MonotonicTime next = NextAttempt(*line);
+  if (queue->state == State::kAsking) return;
+  const MonotonicTime next = NextAttempt(*queue);
   if (next > now_) {
-    WakeAt(next, line);
+    WakeAt(next, queue);
   } else if (is_free) {
-    return StartContender(line);  // Q2
+    return StartContender(queue);  // Q2
   } else {
     // The hint makes the machine try again now. A machine that is confirming a
     // grant ignores the hint, and follows its own timer.
-    Send(line->session, LeaseMachine::MaybeFreed{});
+    Send(queue->session, LeaseMachine::MaybeFreed{});
     if (next_change_ < effects_->changes.size()) return;
   }
-  AnswerCallers(kAnswersNone, line);
+  AnswerCallers(kAnswersNone, queue);
 }
 
-void LockQueues::StartContender(Line* line) {
-  const Caller& first = line->callers.front();
-  line->session = first.id;
-  line->contender = {now_};
-  line->linger_until = MonotonicTime::InfinitePast();
-  acquisitions_.emplace(first.id, line);
-  OnAttemptBegun(line);
+void LockQueues::StartContender(Queue* queue) {
+  const Caller& first = queue->callers.front();
+  queue->session = first.id;
+  queue->contender = {now_};
+  queue->linger_until = MonotonicTime::InfinitePast();
+  acquisitions_.emplace(first.id, queue);
+  OnAttemptBegun(queue);
   LeaseTable::Opened opened = {first.id, first.jitter_seed, {kNever}};
   opened.is_observed = false;
   table_.Step(now_, std::move(opened), effects_);
 }
 
-// Returns when the line's callers need the next attempt. The contender also
+// Returns when the queue's callers need the next attempt. The contender also
 // retries on its own schedule.
-MonotonicTime LockQueues::NextAttempt(const Line& line) const {
-  if (line.state == State::kFree) return line.yield_until;
-  if (line.contender.may_meet_release) return line.releases > 0 ? kNever : now_;
-  if (!line.unanswered.empty()) return now_;
-  if (traits_.notifies || line.last_arrival <= line.contender.since)
+MonotonicTime LockQueues::NextAttempt(const Queue& queue) const {
+  if (queue.state == State::kFree) return queue.yield_until;
+  if (queue.contender.may_meet_release)
+    return queue.releases > 0 ? kNever : now_;
+  if (!queue.unanswered.empty()) return now_;
+  if (traits_.notifies || queue.last_arrival <= queue.contender.since)
     return kNever;
-  // After a new caller has arrived, the line polls as often as that caller
+  // After a new caller has arrived, the queue polls as often as that caller
   // would have polled alone.
-  return line.attempt_ended +
-         std::max(options_.retry_min, line.attempt_ended - line.last_arrival);
+  return queue.attempt_ended +
+         std::max(options_.retry_min, queue.attempt_ended - queue.last_arrival);
 }
 
 // --- Callers -----------------------------------------------------------------
 
-void LockQueues::AnswerCallers(uint64_t attempt, Line* line) {
+void LockQueues::AnswerCallers(uint64_t attempt, Queue* queue) {
   size_t kept = 0;
-  for (const SessionId id : line->unanswered) {
+  for (const SessionId id : queue->unanswered) {
     Caller* const caller = FindCaller(id);
     if (caller == nullptr) continue;
     MonotonicTime end = caller->give_up_at;
     if (caller->first_attempt > attempt) {
-      line->unanswered[kept++] = id;
+      queue->unanswered[kept++] = id;
       end = std::max(end, caller->since + options_.request_timeout);
     } else {
       caller->first_attempt = 0;
     }
     GiveUpAt(end, caller);
   }
-  line->unanswered.resize(kept);
+  queue->unanswered.resize(kept);
 }
 
 void LockQueues::GiveUpAt(MonotonicTime when, Caller* caller) {
@@ -386,15 +389,15 @@ void LockQueues::GiveUpAt(MonotonicTime when, Caller* caller) {
     if (when != kNever) caller_timers_[{when, caller->id}] = caller;
     return;
   }
-  Line* const line = caller->line;
+  Queue* const queue = caller->queue;
   if (caller->first_attempt != 0 &&
-      (line->status.ok() || absl::IsDeadlineExceeded(line->status)))
+      (queue->status.ok() || absl::IsDeadlineExceeded(queue->status)))
     return RefuseUnanswered(caller);
   const bool may_have_place = traits_.fair || traits_.notifies;
   if (!caller->is_try && may_have_place &&
-      absl::IsDeadlineExceeded(line->status))
-    line->linger_until = now_ + std::min(kLinger, now_ - caller->since);  // Q5
-  Refuse(caller, line->status);
+      absl::IsDeadlineExceeded(queue->status))
+    queue->linger_until = now_ + std::min(kLinger, now_ - caller->since);  // Q5
+  Refuse(caller, queue->status);
 }
 
 // Q3, Q6. No attempt has shown that the lock is held, so the code must not be
@@ -412,7 +415,7 @@ void LockQueues::RefuseUnanswered(Caller* caller) {
                   /*is_store_busy=*/true);
   }
   Refuse(caller, absl::UnavailableError(
-                     caller->line->status.ok()
+                     caller->queue->status.ok()
                          ? "the backend did not answer: timed out"
                          : "the backend did not answer in time, after an "
                            "earlier request for this lock"));
@@ -430,14 +433,14 @@ void LockQueues::Refuse(Caller* caller, absl::Status why, bool is_store_busy) {
 }
 
 void LockQueues::Remove(Caller* caller) {
-  Line* const line = caller->line;
+  Queue* const queue = caller->queue;
   if (caller->timer != kNever)
     caller_timers_.erase({caller->timer, caller->id});
-  if (!caller->is_try) --line->waiters;
+  if (!caller->is_try) --queue->waiters;
   // If the contender uses this caller's session, the table removes it later.
-  if (!line->IsContender(caller->id)) effects_->removed.push_back(caller->id);
-  line->callers.erase(callers_.extract(caller->id).mapped());
-  MarkDirty(line);
+  if (!queue->IsContender(caller->id)) effects_->removed.push_back(caller->id);
+  queue->callers.erase(callers_.extract(caller->id).mapped());
+  MarkDirty(queue);
 }
 
 // --- Bookkeeping -------------------------------------------------------------
@@ -447,14 +450,15 @@ void LockQueues::Send(SessionId session, LeaseMachine::Event event) {
               effects_);
 }
 
-void LockQueues::MarkDirty(Line* line) {
-  if (!std::exchange(line->is_dirty, true)) dirty_.push_back(line);
+void LockQueues::MarkDirty(Queue* queue) {
+  if (!std::exchange(queue->is_dirty, true)) dirty_.push_back(queue);
 }
 
-void LockQueues::WakeAt(MonotonicTime when, Line* line) {
-  if (line->timer != kNever) line_timers_.erase({line->timer, line->serial});
-  line->timer = when;
-  if (when != kNever) line_timers_[{when, line->serial}] = line;
+void LockQueues::WakeAt(MonotonicTime when, Queue* queue) {
+  if (queue->timer != kNever)
+    queue_timers_.erase({queue->timer, queue->serial});
+  queue->timer = when;
+  if (when != kNever) queue_timers_[{when, queue->serial}] = queue;
 }
 
 LockQueues::Caller* LockQueues::FindCaller(SessionId session) const {
@@ -462,7 +466,7 @@ LockQueues::Caller* LockQueues::FindCaller(SessionId session) const {
   return found == callers_.end() ? nullptr : &*found->second;
 }
 
-LockQueues::Line* LockQueues::LineOf(SessionId acquisition) const {
+LockQueues::Queue* LockQueues::QueueOf(SessionId acquisition) const {
   const auto found = acquisitions_.find(acquisition);
   return found == acquisitions_.end() ? nullptr : found->second;
 }

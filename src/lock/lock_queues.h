@@ -4,8 +4,8 @@
 // callers of each exclusive lock in front of the LeaseTable, so that the store
 // sees only one acquisition for all of them.
 //
-//   callers --> Line, one for each name --> contender --> holder --> release
-//               first come, first served    acquisitions in the LeaseTable
+//   callers --> Queue, one for each name --> contender --> holder --> release
+//               first come, first served     acquisitions in the LeaseTable
 //
 // The contender is an acquisition without a deadline. It has the session and
 // the key of the caller that was first when it began, and may outlast that
@@ -96,10 +96,10 @@ class LockQueues {
   static constexpr SessionId kNone = 0;
   static constexpr MonotonicTime kNever = MonotonicTime::InfiniteFuture();
 
-  struct Line;
+  struct Queue;
   struct Caller {
     SessionId id;
-    Line* line;
+    Queue* queue;
     uint64_t jitter_seed;
     bool is_try;
     MonotonicTime since;
@@ -111,7 +111,8 @@ class LockQueues {
     MonotonicTime timer = kNever;
     uint64_t progress = 0;  // LockBackend::Progress when the caller arrived.
   };
-  // The state of a line's one acquisition. Earlier ones may still be releasing.
+  // The state of a queue's one acquisition. Earlier ones may still be
+  // releasing.
   //
   //   from                 event                           to
   //   kFree                a caller's attempt is due       kAsking
@@ -140,7 +141,7 @@ class LockQueues {
     bool may_meet_release = false;
   };
 
-  struct Line {
+  struct Queue {
     bool Contends() const {
       return state == State::kAsking || state == State::kWaiting;
     }
@@ -187,47 +188,47 @@ class LockQueues {
   // Returns whether to pass the event on to the table.
   bool OnSessionEvent(const LeaseTable::SessionEvent& routed);
 
-  // Reacts to the table's new effects, until no line has anything to do.
+  // Reacts to the table's new effects, until no queue has anything to do.
   void Settle();
-  void OnChange(const LeaseTable::Change& change, Line* line);
-  void OnAttemptBegun(Line* line);
-  void OnAttemptFailed(Line* line);
-  void OnGrant(const LeaseTable::Change& change, Line* line);
-  void OnLeaseEnded(Line* line);
+  void OnChange(const LeaseTable::Change& change, Queue* queue);
+  void OnAttemptBegun(Queue* queue);
+  void OnAttemptFailed(Queue* queue);
+  void OnGrant(const LeaseTable::Change& change, Queue* queue);
+  void OnLeaseEnded(Queue* queue);
   // Returns false to drop the request.
-  bool OnRequest(LeaseTable::Request* request, Line* line) const;
+  bool OnRequest(LeaseTable::Request* request, Queue* queue) const;
 
-  // Steps the table at most once. May destroy `line`.
-  void Advance(Line* line);
-  void StartContender(Line* line);
-  MonotonicTime NextAttempt(const Line& line) const;
+  // Steps the table at most once. May destroy `queue`.
+  void Advance(Queue* queue);
+  void StartContender(Queue* queue);
+  MonotonicTime NextAttempt(const Queue& queue) const;
 
   // Lets the callers that `attempt` has answered give up at their timeouts. The
   // other callers wait for an answer for at least request_timeout.
-  void AnswerCallers(uint64_t attempt, Line* line);
+  void AnswerCallers(uint64_t attempt, Queue* queue);
   void GiveUpAt(MonotonicTime when, Caller* caller);
   void RefuseUnanswered(Caller* caller);
   void Refuse(Caller* caller, absl::Status why, bool is_store_busy = false);
   void Remove(Caller* caller);
 
   void Send(SessionId session, LeaseMachine::Event event);
-  void MarkDirty(Line* line);
-  void WakeAt(MonotonicTime when, Line* line);
+  void MarkDirty(Queue* queue);
+  void WakeAt(MonotonicTime when, Queue* queue);
   Caller* FindCaller(SessionId session) const;
-  Line* LineOf(SessionId acquisition) const;
+  Queue* QueueOf(SessionId acquisition) const;
 
   LeaseOptions options_;
   LockBackendTraits traits_;
   const LockBackend* backend_;
   LeaseTable table_;
-  HashMap<std::string_view, std::unique_ptr<Line>> lines_;
+  HashMap<std::string_view, std::unique_ptr<Queue>> queues_;
   HashMap<SessionId, std::list<Caller>::iterator> callers_;
-  // The line of each session that is a contender, a holder, or a release that
-  // is counted in Line::releases.
-  HashMap<SessionId, Line*> acquisitions_;
+  // The queue of each session that is a contender, a holder, or a release that
+  // is counted in Queue::releases.
+  HashMap<SessionId, Queue*> acquisitions_;
   std::map<Timer, Caller*> caller_timers_;
-  std::map<Timer, Line*> line_timers_;
-  std::vector<Line*> dirty_;
+  std::map<Timer, Queue*> queue_timers_;
+  std::vector<Queue*> dirty_;
   absl::Status held_here_ = absl::DeadlineExceededError(
       "another call in this process holds the lock");
   absl::Status released_here_ = absl::DeadlineExceededError(
