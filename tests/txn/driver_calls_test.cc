@@ -106,10 +106,11 @@ TEST(DriverArgumentsTest, RefusesMoreThanMaxInFlight) {
   EXPECT_EQ(world.Run({{"a", "4"}}).decision(), Decision::kCommit);
 }
 
-TEST(DriverArgumentsDeathTest, TryCommitCrashesWhereItMustNotBlock) {
+TEST(DriverArgumentsTest, TryCommitFailsWhereItMustNotBlock) {
   DriverWorld world({"a"});
-  EXPECT_DEATH((void)world.bank->TryCommit({{"a", "debit"}}),
-               "use the async form");
+  const absl::Status error = world.bank->TryCommit({{"a", "debit"}}).status();
+  EXPECT_TRUE(absl::IsInvalidArgument(error)) << error;
+  EXPECT_THAT(std::string(error.message()), ::testing::HasSubstr("Async"));
 }
 
 // --- Draining ---------------------------------------------------------------

@@ -160,7 +160,6 @@ class TRIVET_EXPORT Coordinator {
   //   kResourceExhausted   max_in_flight transactions are in flight.
   //   kUnavailable         The coordinator has stopped, or Drain was called.
   //   Any error of Transport::CheckRoute, for an undeliverable branch.
-  // REQUIRES: executor->MayBlock().
   CommitResult TryCommit(std::vector<Branch> branches,
                          CommitOptions options = {});
 

@@ -680,11 +680,10 @@ void Coordinator::CommitAsync(std::string key, std::vector<Branch> branches,
 
 CommitResult Coordinator::TryCommit(std::vector<Branch> branches,
                                     CommitOptions options) {
-  return internal::BlockOn<CommitResult>(
-      impl_->executor(), [&](CommitDone done) {
-        TryCommitAsync(std::move(branches), std::move(done),
-                       std::move(options));
-      });
+  if (!impl_->executor()->MayBlock()) return internal::WouldBlock();
+  return internal::Block<CommitResult>([&](CommitDone done) {
+    TryCommitAsync(std::move(branches), std::move(done), std::move(options));
+  });
 }
 
 void Coordinator::TryCommitAsync(std::vector<Branch> branches, CommitDone done,

@@ -66,8 +66,8 @@ inline RunDone PassResultsTo(CommitDone done) {
 // The error of a blocking call on a thread of the executor.
 inline absl::Status WouldBlock() {
   return absl::InvalidArgumentError(
-      "Commit and LookUp would block the executor's thread, which must run "
-      "the request; call CommitAsync or LookUpAsync there");
+      "Commit, TryCommit and LookUp would block the executor's thread, which "
+      "must run the request; call their Async forms there");
 }
 
 }  // namespace internal
