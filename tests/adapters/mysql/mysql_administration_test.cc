@@ -115,7 +115,9 @@ TEST_P(MysqlAdministrationTest, TheOldPrimaryDoesNotComeBack) {
   StoreClient holder(UrlWith(replica));
   const uint64_t token = TokenOf(holder.Take("job"));
   FailOverTo(replica);
-  ASSERT_EQ(TokenOf(holder.Keep("job")), token);
+  // The first grant has begun a sweep of old lock names. If that sweep has
+  // dialled while no server was writable, the client still pauses its dialling.
+  ASSERT_EQ(TokenOf(holder.KeepWhenUp("job", absl::Minutes(5))), token);
   Reboot();
   EXPECT_FALSE(StoreClient(UrlWith(replica)).Take("job").ok());
   EXPECT_EQ(TokenOf(holder.Keep("job")), token);
