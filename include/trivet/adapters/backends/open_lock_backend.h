@@ -10,8 +10,6 @@
 // its default. Opening does not wait for a server. The first request reports
 // connection errors. RegisterStore in register_store.h adds a scheme of your
 // own.
-//
-// The implementation is in src/adapters/backends.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_OPEN_LOCK_BACKEND_H_
 #define TRIVET_ADAPTERS_BACKENDS_OPEN_LOCK_BACKEND_H_

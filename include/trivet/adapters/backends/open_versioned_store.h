@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // OpenVersionedStore: opens a VersionedStore from a URL.
-//
-// The implementation is in src/adapters/backends.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_OPEN_VERSIONED_STORE_H_
 #define TRIVET_ADAPTERS_BACKENDS_OPEN_VERSIONED_STORE_H_

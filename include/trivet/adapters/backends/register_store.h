@@ -3,8 +3,6 @@
 // RegisterStore: gives a store of your own a URL scheme. Locks::Open,
 // OpenLockBackend and OpenVersionedStore then open it like trivet's stores.
 // src/manual/extend/host-interfaces.md has a complete example.
-//
-// The implementation is in src/adapters/backends.
 
 #ifndef TRIVET_ADAPTERS_BACKENDS_REGISTER_STORE_H_
 #define TRIVET_ADAPTERS_BACKENDS_REGISTER_STORE_H_

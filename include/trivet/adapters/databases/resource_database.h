@@ -18,8 +18,6 @@
 // RunTransaction pauses for up to 2 s before it tries again.
 //
 // Thread safety: thread-safe.
-//
-// The implementation is in src/parts/databases.
 
 #ifndef TRIVET_ADAPTERS_DATABASES_RESOURCE_DATABASE_H_
 #define TRIVET_ADAPTERS_DATABASES_RESOURCE_DATABASE_H_

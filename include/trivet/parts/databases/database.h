@@ -13,8 +13,6 @@
 // bytes longer than the commit point's decision_table_id(), and the sequence
 // number stays below 2^63. `parts` has the id and the receipt of each other
 // branch. The receipt of a ResourceDatabase alone can have 88,000 bytes.
-//
-// The implementation is in src/parts/databases.
 
 #ifndef TRIVET_PARTS_DATABASES_DATABASE_H_
 #define TRIVET_PARTS_DATABASES_DATABASE_H_

@@ -15,8 +15,6 @@
 //
 // See src/manual/transactions/across-databases.md for the set-up and the
 // limits.
-//
-// The implementation is in src/parts/databases.
 
 #ifndef TRIVET_PARTS_DATABASES_DATABASES_H_
 #define TRIVET_PARTS_DATABASES_DATABASES_H_

@@ -6,8 +6,6 @@
 // databases that is known only at run time. See
 // src/manual/transactions/across-databases.md.
 //
-// The implementation is in src/parts/databases.
-//
 // Thread safety: thread-safe, if the functions of its ConnectionSources are.
 
 #ifndef TRIVET_PARTS_DATABASES_RUN_TRANSACTION_H_

@@ -13,8 +13,6 @@
 //   };
 //
 // Thread safety: use a session only on the thread that runs your function.
-//
-// The implementation is in src/parts/databases.
 
 #ifndef TRIVET_PARTS_DATABASES_SQL_SESSION_H_
 #define TRIVET_PARTS_DATABASES_SQL_SESSION_H_

@@ -16,8 +16,6 @@
 //
 // Thread safety: all classes here are thread-safe. On a thread of
 // Locks::executor(), a blocking method fails with kInvalidArgument.
-//
-// The implementation is in src/parts/locks.
 
 #ifndef TRIVET_PARTS_LOCKS_LOCKS_H_
 #define TRIVET_PARTS_LOCKS_LOCKS_H_

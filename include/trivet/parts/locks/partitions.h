@@ -10,8 +10,6 @@
 // Thread safety: thread-safe. Start, AwaitStop and the destructor block, so do
 // not call them on a thread of Locks::executor(). A forked child owns no
 // partitions.
-//
-// The implementation is in src/parts/locks.
 
 #ifndef TRIVET_PARTS_LOCKS_PARTITIONS_H_
 #define TRIVET_PARTS_LOCKS_PARTITIONS_H_

@@ -3,8 +3,6 @@
 // StopTokenOf: lets a function that runs under a lock (the work; see HeldLock)
 // call code that takes a std::stop_token. This header declares nothing before
 // C++20.
-//
-// The implementation is in src/parts/locks.
 
 #ifndef TRIVET_PARTS_LOCKS_STOP_TOKEN_H_
 #define TRIVET_PARTS_LOCKS_STOP_TOKEN_H_

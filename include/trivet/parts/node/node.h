@@ -23,8 +23,6 @@
 //
 // Thread safety: thread-safe. In a forked child, the only valid use of the
 // inherited Node is to destroy it.
-//
-// The implementation is in src/parts/node.
 
 #ifndef TRIVET_PARTS_NODE_NODE_H_
 #define TRIVET_PARTS_NODE_NODE_H_

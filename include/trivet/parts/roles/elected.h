@@ -22,8 +22,6 @@
 // Async. On such a thread, Commit and LookUp fail, and Stop does not wait for
 // unfinished transactions. Stop and AwaitServing block that thread for at most
 // 10 s, but Start and the destructor can block it for longer.
-//
-// The implementation is in src/parts/roles.
 
 #ifndef TRIVET_PARTS_ROLES_ELECTED_H_
 #define TRIVET_PARTS_ROLES_ELECTED_H_

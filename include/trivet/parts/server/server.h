@@ -33,8 +33,6 @@
 //
 // Thread safety: thread-safe. Both functions block on the store. A forked child
 // must not use or destroy its copy of the result.
-//
-// The implementation is in src/parts/server.
 
 #ifndef TRIVET_PARTS_SERVER_SERVER_H_
 #define TRIVET_PARTS_SERVER_SERVER_H_
