@@ -4,8 +4,6 @@
 if(WIN32)
   set(random_library bcrypt)
 endif()
-# trivet does not use absl::synchronization. Programs that rely on getting it
-# from here must keep linking.
 trivet_library(
   NAME host
   HEADERS internal/call_hint.h internal/ending.h
@@ -15,8 +13,7 @@ trivet_library(
           ../internal/problem_log.cc ../internal/reservation.cc
           ../io/process_log.cc ../io/standard_error.cc
   PUBLIC_DEPS absl::any_invocable absl::core_headers absl::function_ref
-              absl::status absl::statusor absl::synchronization absl::time
-              Threads::Threads
+              absl::status absl::statusor absl::time Threads::Threads
   PRIVATE_DEPS absl::strings ${random_library})
 
 # Timers cannot be cancelled, and the log has a thread. Both would run unmapped

@@ -8,8 +8,7 @@ trivet_library(
           ring_diff.cc ring_rep.cc shared_ring.cc shares.cc token.cc
   PUBLIC_DEPS absl::core_headers absl::function_ref absl::span absl::status
               absl::statusor
-  # absl::synchronization is unused; see ../host/CMakeLists.txt.
-  PRIVATE_DEPS absl::int128 absl::strings absl::synchronization absl::time)
+  PRIVATE_DEPS absl::int128 absl::strings absl::time)
 target_include_directories(trivet_ring SYSTEM
                            PRIVATE ${TRIVET_XXHASH_INCLUDE_DIR})
 # Point counts depend on exact rounding; see Rounded() in that file.
