@@ -182,6 +182,10 @@ install_() {
     prefix=$prefix awk '{ name = substr($0, length(ENVIRON["prefix"]) + 1)
                           sub(/^\/+/, "", name); print name }' "$manifest"
   } | sort -u >build/installed_files.txt
+  # A header that this release lacks would not match the new libraries.
+  grep '^include/trivet/' build/installed_files.txt | while read -r header; do
+    [ -f "$header" ] || in_prefix rm -f "$prefix/$header"
+  done
   in_prefix cp build/installed_files.txt "$installed"
 }
 
