@@ -3,8 +3,8 @@
 #
 # upgrade_command.sh SOURCE COMPILER...
 #
-# Applies the changelog's sed command to those programs of release 0.13 that use
-# only the calls which the command upgrades, and compiles them against the
+# Applies the changelog's sed commands to those programs of release 0.13 that use
+# only the calls which the commands upgrade, and compiles them against the
 # headers in SOURCE. The programs come from the git history.
 set -eu
 source=$1
@@ -26,8 +26,10 @@ git -C "$source" show "$release:src/manual/start/first-request.md" |
     >examples/first_request/main.cc
 grep -q RunOnceOrError examples/first_request/main.cc
 
-command=$(sed -n 's/^\(sed .*RunOnce.*\) FILE\.\.\.$/\1/p' "$source/CHANGELOG.md")
-eval "${command:?the changelog has no sed command} examples/*/*.cc examples/*/*.h"
+for subject in server RunOnce; do
+  command=$(sed -n "s/^\(sed .*$subject.*\) FILE\.\.\.\$/\1/p" "$source/CHANGELOG.md")
+  eval "${command:?the changelog has no sed command for $subject} examples/*/*.cc examples/*/*.h"
+done
 
 for example in 14_share_work 16_device_states 18_bank first_request; do
   "$@" -std=c++17 -fsyntax-only "examples/$example/main.cc"
