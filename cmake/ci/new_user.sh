@@ -30,6 +30,12 @@ for command in 'test --tools' install package; do
   timed "$command" "sh cmake/dev.sh $command"
 done
 
+# An installation removes the headers that only an earlier release had.
+sudo touch /usr/local/include/trivet/gone.h
+echo include/trivet/gone.h | sudo tee -a /usr/local/share/doc/trivet/installed_files.txt
+sh cmake/dev.sh install
+[ ! -e /usr/local/include/trivet/gone.h ]
+
 # gRPC's inline mutexes report their destruction; see src/io/grpc_mutexes.h.
 for component in etcd grpc; do
   nm -Cu "build/release/src/adapters/$component/libtrivet_$component.a" |
