@@ -41,9 +41,10 @@ def follow(source: Path, link: str) -> tuple[Path, str]:
 
 def doxygen_name(header: Path) -> str:
     """Doxygen adds folders to the name of a header if another has the same name."""
-    # The Doxyfile leaves out the headers in a folder named "internal".
+    # The Doxyfile leaves out the headers below trivet/internal.
     headers = (ROOT / "include").rglob(header.name)
-    namesakes = [other for other in headers if other.parent.name != "internal"]
+    internal = ROOT / "include/trivet/internal"
+    namesakes = [other for other in headers if internal not in other.parents]
     shared = os.path.commonpath([namesake.parent for namesake in namesakes])
     name = header.relative_to(shared).as_posix()
     return name.replace("_", "__").replace("/", "_2").replace(".", "_8")
