@@ -401,10 +401,9 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
   void OnDecisionDurable(TxnNumber number, CoordinatorTxn* txn) {
     txn->state = State::kCommitting;
     txn->decided_durable = true;
-    ReportOutcome(number, txn, Decision::kCommit, "");
     txn->await_until = std::min(txn->await_until, now_ + internal::kAckWaitMax);
     txn->is_awaited = now_ < txn->await_until;  // CO-38
-    out_->finished.back().is_awaited = txn->is_awaited;
+    ReportOutcome(number, txn, Decision::kCommit, "");
     for (const Member& member : txn->members) {
       if (member.vote == Vote::kReadOnly) Unpin(member.participant, number);
     }
@@ -701,6 +700,7 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     }
     out_->finished.push_back({txn->call, number, decision, std::move(reason)});
     if (decision != Decision::kCommit) return;
+    out_->finished.back().is_awaited = txn->is_awaited;
     std::vector<std::string>& results = out_->finished.back().results;  // CO-31
     results.reserve(txn->members.size());
     for (Member& member : txn->members)
