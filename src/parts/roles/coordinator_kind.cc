@@ -63,6 +63,7 @@ class CoordinatorKind final : public RoleKind {
       const auto skip = [](LogIndex, std::string_view) {
         return absl::OkStatus();
       };
+      // This claim writes the mark; see LogMemory::Watch.
       status = memory_->Watch(log->store.get(), election_.append_wait())
                    ->Claim(0, skip)
                    .status();

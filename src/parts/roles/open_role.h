@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// OpenRole: the Coordinator or Participant of one term. The two classes have
-// these methods in common, but no base class.
+// OpenRole: the Coordinator or Participant of one term, behind one interface.
+// The two classes have no common base class.
 //
 // Thread safety: thread-safe.
 

@@ -104,8 +104,8 @@ absl::Status Terms::Serve(OpenRole* role, const OpenedLog& log,
   const absl::Status fault = Watch(role, log, lease, std::move(route));
   election_.SetServing(false);
   const bool is_drained = Drain(role, lease);
-  const bool is_final = !election_.Sleep(absl::ZeroDuration()) ||
-                        absl::IsDataLoss(role->Health());
+  const bool is_stopping = !election_.Sleep(absl::ZeroDuration());
+  const bool is_final = is_stopping || absl::IsDataLoss(role->Health());
   is_drained_ = is_drained || !is_final;
   network_.route(name_, nullptr);
   receiving_->Close();
@@ -163,7 +163,7 @@ absl::Status Terms::Watch(OpenRole* role, const OpenedLog& log,
     const absl::Status log_fault =
         claim_error.Wait(absl::ZeroDuration())
             .value_or(election_.log().CheckFilesRemain(name_));
-    absl::Status reason = ResignIfFaulty(*role, report, log_fault, &probe);
+    absl::Status reason = ReviewFaults(*role, report, log_fault, &probe);
     if (!reason.ok()) return reason;
     // An operator's `trivet txn` command may claim the log, in order to
     // finish a stuck transaction. A role that is only waiting for that
@@ -213,11 +213,11 @@ bool Terms::Drain(OpenRole* role, const HeldLock* lease) {
 
 // --- Faults ------------------------------------------------------------------
 
-// Returns the reason for which the leader resigns, or OK if it goes on.
-absl::Status Terms::ResignIfFaulty(const OpenRole& role,
-                                   const RoleReport& report,
-                                   const absl::Status& log_fault,
-                                   ResourceProbe* probe) {
+// Collects the leader's faults, and passes them on to the election's health and
+// to `tenure_`. Returns the reason to resign, or OK if the term goes on.
+absl::Status Terms::ReviewFaults(const OpenRole& role, const RoleReport& report,
+                                 const absl::Status& log_fault,
+                                 ResourceProbe* probe) {
   LeaderFaults faults;
   faults.log = log_fault;
   faults.certificate = CheckCertificate();

@@ -80,8 +80,8 @@ class Terms {
   // nullopt between terms.
   std::optional<std::vector<Problem>> Problems() const;
 
-  // Returns false if the candidate has stopped for good, and its last term has
-  // left transactions unfinished.
+  // Returns false if the candidate's final stop has ended a term, and has left
+  // transactions unfinished. What a lost term leaves is the successor's work.
   bool is_drained() const { return is_drained_; }
 
   const RoleKind& kind() const { return *kind_; }
@@ -101,9 +101,9 @@ class Terms {
                      const HeldLock* lease, std::weak_ptr<const void> route);
   bool Drain(OpenRole* role, const HeldLock* lease);
 
-  absl::Status ResignIfFaulty(const OpenRole& role, const RoleReport& report,
-                              const absl::Status& log_fault,
-                              ResourceProbe* probe);
+  absl::Status ReviewFaults(const OpenRole& role, const RoleReport& report,
+                            const absl::Status& log_fault,
+                            ResourceProbe* probe);
   absl::Status CheckCertificate() const;
   absl::Status CheckLinks(const OpenRole& role) const;
   bool HasWaitedLong(const RoleStatus& status) const;
