@@ -8,6 +8,7 @@
 #ifndef TRIVET_SRC_TXN_OUTCOME_H_
 #define TRIVET_SRC_TXN_OUTCOME_H_
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <vector>
@@ -28,6 +29,13 @@ namespace internal {
 struct TRIVET_EXPORT RunOptions {
   static RunOptions ForCommit(std::string key, CommitOptions options);
   static RunOptions ForLookUp(std::string key);
+
+  // Returns the deadline of a try that begins at `now` (RQ-2). `usual` applies
+  // if `prepare_timeout` is not set.
+  MonotonicTime EndOfTry(MonotonicTime now,
+                         absl::Duration usual = absl::ZeroDuration()) const {
+    return std::min(now + prepare_timeout.value_or(usual), answer_by);
+  }
 
   std::optional<absl::Duration> prepare_timeout = std::nullopt;
   std::string key = {};  // The idempotency key. Empty means no key.

@@ -13,6 +13,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "src/txn/codec.h"
+#include "src/txn/outcome.h"
 #include "src/txn/peer_table.h"
 #include "tests/txn/driver_fixture.h"
 #include "trivet/host/transport.h"
@@ -111,6 +112,15 @@ TEST(DriverArgumentsTest, TryCommitFailsWhereItMustNotBlock) {
   const absl::Status error = world.bank->TryCommit({{"a", "debit"}}).status();
   EXPECT_TRUE(absl::IsInvalidArgument(error)) << error;
   EXPECT_THAT(std::string(error.message()), ::testing::HasSubstr("Async"));
+}
+
+TEST(DriverDeadlineTest, RQ2_ATryThatBeginsAfterItsRequestsDeadlineAborts) {
+  DriverWorld world({"a"});
+  internal::RunOptions options;
+  options.answer_by = world.executor.Now();
+  const auto answer = world.Begin({{"a", "debit"}}, options);
+  world.executor.RunUntilIdle();
+  EXPECT_EQ(answer.decision(), Decision::kAbort);
 }
 
 // --- Draining ---------------------------------------------------------------

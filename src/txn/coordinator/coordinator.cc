@@ -274,8 +274,8 @@ void Coordinator::Impl::Try(std::vector<Branch> branches, RunOptions options,
                                           : internal::Symptoms::RequestOf(
                                                 options.key, branches[0].work);
   CoordinatorMachine::Begun begun;
-  begun.deadline = executor()->Now() +
-                   options.prepare_timeout.value_or(options_.prepare_timeout);
+  begun.deadline =
+      options.EndOfTry(executor()->Now(), options_.prepare_timeout);
   begun.key = std::move(options.key);
   begun.is_look_up = options.is_look_up;
   begun.trace = std::move(options.trace);
@@ -311,8 +311,7 @@ void Coordinator::Impl::TryCommit(std::vector<Branch> branches,
                                   CommitOptions options, CommitDone done) {
   if (IsForked()) return std::move(done)(internal::ResultsOf(Health()));
   RunOptions run = RunOptions::ForCommit("", std::move(options));
-  run.answer_by = executor()->Now() +
-                  run.prepare_timeout.value_or(options_.prepare_timeout);
+  run.answer_by = run.EndOfTry(executor()->Now(), options_.prepare_timeout);
   Try(std::move(branches), std::move(run),
       internal::PassResultsTo(std::move(done)));
 }

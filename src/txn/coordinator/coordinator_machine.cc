@@ -223,6 +223,9 @@ class CoordinatorMachine::Impl : private internal::CoordinatorState {
     Member* const member = txn == nullptr ? nullptr : txn->Find(from);
     if (txn != nullptr && txn->state == State::kPreparing) {
       const bool first = member != nullptr && !member->vote;
+      // CO-6: the deadline's timer may be late, as after a suspension.
+      if (first && reply.vote.kind != Vote::kNo && now_ >= txn->deadline)
+        return TimeOut(number, txn);
       if (first) CountVote(number, txn, member, reply.vote);
     } else if (reply.vote.kind == Vote::kYes) {
       AnswerInquiry(from, number, txn, member);

@@ -99,10 +99,10 @@ void Forwarder::RunTry(std::vector<Branch> branches,
                              std::move(done));
   }
   const MonotonicTime now = node_->Now();
-  const MonotonicTime deadline =
-      now + options.prepare_timeout.value_or(absl::ZeroDuration());
+  const MonotonicTime deadline = options.EndOfTry(now);
   Try attempt = {std::move(branches), std::move(options), std::move(done), now,
                  deadline};
+  if (now >= deadline) return TimeOut(std::move(attempt));
   std::optional<Try> for_two_phases;
   {
     const internal::MutexLock lock(&mu_);

@@ -16,6 +16,7 @@
 #include "src/parts/embed/network/frame.h"
 #include "src/txn/outcome.h"
 #include "src/txn/vote_cause.h"
+#include "trivet/host/monotonic_time.h"
 #include "trivet/txn/transaction.h"
 
 namespace trivet {
@@ -61,6 +62,7 @@ bool TryServer::Serve(const Frame& frame, std::string message) {
     const internal::MutexLock lock(&mu_);
     if (!running_.insert(id).second) return true;
   }
+  const MonotonicTime now = node_->Now();
   const absl::Duration time_left = keeper_->tickets().TimeLeft(*attempt);
   if (time_left <= absl::ZeroDuration()) {
     Answer(id, attempt->key, internal::Outcome());
@@ -68,6 +70,7 @@ bool TryServer::Serve(const Frame& frame, std::string message) {
   }
   internal::RunOptions options;
   options.prepare_timeout = time_left;
+  options.answer_by = now + time_left;
   options.key = attempt->key;
   options.trace = std::move(attempt->trace);
   std::vector<Branch> branches;

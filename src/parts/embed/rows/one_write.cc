@@ -178,8 +178,7 @@ bool OneWrite::Admit(Call* call) {
   if (is_draining_ || running_ >= running_max_) return false;
   ++running_;
   call->id = {id_name_, {1, ++sequence_}};
-  call->end = core_->Now() +
-              call->options.prepare_timeout.value_or(absl::ZeroDuration());
+  call->end = call->options.EndOfTry(core_->Now());
   return true;
 }
 

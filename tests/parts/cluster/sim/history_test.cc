@@ -38,6 +38,11 @@ TEST(ClusterHistoryTest, SomeHistories) { CheckHistories(4); }
 
 TEST(ClusterHistoryTest, ManyHistories) { CheckHistories(200); }
 
+// A suspended node's timer fires late, so its votes arrive after the deadline.
+TEST(ClusterHistoryTest, ALateTimerLetsNoRequestCommitAfterItsTimeout) {
+  EXPECT_EQ(HistoryOf(174125024).violations.ToString(), "");
+}
+
 TEST(ClusterHistoryTest, OneSeedGivesOneHistory) {
   EXPECT_EQ(HistoryOf(5).hash, HistoryOf(5).hash);
 }
