@@ -128,8 +128,9 @@ Violations CheckReach(const Tree& tree) {
   forbid("(include/trivet|src)/txn/.*", "trivet/(ring|lock|testing)/.*");
   // These entry headers are installed with their module alone.
   forbid(R"(include/trivet/lock_client\.h)",
-         R"(trivet/(?!config\.h|host/|lock/).*)");
-  forbid(R"(include/trivet/txn\.h)", R"(trivet/(?!config\.h|host/|txn/).*)");
+         R"(trivet/(?!config\.h|host/|internal/|lock/).*)");
+  forbid(R"(include/trivet/txn\.h)",
+         R"(trivet/(?!config\.h|host/|internal/|txn/).*)");
   forbid("(include/trivet|src)/.*_machine\\.(h|cc)",
          "trivet/host/(executor|transport)\\.h|absl/(synchronization|random)/.*"
          "|absl/time/clock\\.h|thread|mutex|condition_variable|random|chrono"

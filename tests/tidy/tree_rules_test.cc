@@ -66,7 +66,7 @@ TEST(TreeRulesTest, AnEntryHeaderOfTheCoreReachesOnlyItsModule) {
 TEST(TreeRulesTest, NoTwoClassesShareAName) {
   const auto check = [](const std::string& second) {
     return Check(CheckClassNames,
-                 {{"src/parts/server/server_link.h",
+                 {{"src/host/server_link.h",
                    "namespace trivet {\nTRIVET_NAMESPACE_BEGIN\n"
                    "namespace internal {\n"
                    "class ServerLink : public Shared<ServerLink> {};\n}}\n"},
@@ -80,7 +80,7 @@ TEST(TreeRulesTest, NoTwoClassesShareAName) {
         "namespace {} enum class ServerLink : int { kUp };"}) {
     EXPECT_TRUE(Says(check(clash),
                      "src/io/server_link.h:2: trivet::internal::ServerLink is "
-                     "also defined in src/parts/server/server_link.h"))
+                     "also defined in src/host/server_link.h"))
         << clash;
   }
   for (const char* const harmless :
