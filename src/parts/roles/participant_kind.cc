@@ -13,6 +13,7 @@
 #include "src/parts/roles/election.h"
 #include "src/parts/roles/home.h"
 #include "src/parts/roles/open_role.h"
+#include "src/parts/roles/role_format.h"
 #include "src/parts/roles/role_kind.h"
 #include "src/txn/participant/participant_opening.h"
 #include "src/txn/status/describe_pending.h"

@@ -27,7 +27,6 @@
 #include "src/internal/mutex.h"
 #include "src/internal/problem_log.h"
 #include "src/parts/roles/election.h"
-#include "src/parts/roles/home.h"
 #include "src/parts/roles/open_role.h"
 #include "src/parts/roles/resignation.h"
 #include "src/parts/roles/resource_probe.h"
