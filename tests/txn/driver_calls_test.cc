@@ -111,7 +111,8 @@ TEST(DriverArgumentsTest, TryCommitFailsWhereItMustNotBlock) {
   DriverWorld world({"a"});
   const absl::Status error = world.bank->TryCommit({{"a", "debit"}}).status();
   EXPECT_TRUE(absl::IsInvalidArgument(error)) << error;
-  EXPECT_THAT(std::string(error.message()), ::testing::HasSubstr("Async"));
+  EXPECT_THAT(std::string(error.message()),
+              ::testing::HasSubstr("TryCommitAsync"));
 }
 
 TEST(DriverDeadlineTest, RQ2_ATryThatBeginsAfterItsRequestsDeadlineAborts) {

@@ -67,7 +67,8 @@ inline RunDone PassResultsTo(CommitDone done) {
 inline absl::Status WouldBlock() {
   return absl::InvalidArgumentError(
       "Commit, TryCommit and LookUp would block the executor's thread, which "
-      "must run the request; call their Async forms there");
+      "must run the request; call CommitAsync, TryCommitAsync or LookUpAsync "
+      "there");
 }
 
 }  // namespace internal
