@@ -341,13 +341,16 @@ Finding SendMayBeCalledFromAnyThread(TransportSubject& subject) {
     });
   }
   for (std::thread& thread : threads) thread.join();
+  // Most transports keep a sender's order, so these arrive after all others.
   for (int t = 0; t < 4; ++t) {
-    harness.Deliver(
-        {"thread " + std::to_string(t), "b", "thread " + std::to_string(t)});
+    const std::string name = "thread " + std::to_string(t);
+    harness.Deliver({name, "b", name + " is done"});
   }
   harness.WithInbox([&](Inbox& inbox) {
     for (const Envelope& got : inbox.by_role["b"]) {
-      harness.trial().Expect(got.payload == "ready" || got.payload == got.from,
+      harness.trial().Expect(got.payload == "ready" ||
+                                 got.payload == got.from ||
+                                 got.payload == got.from + " is done",
                              "two threads' envelopes were mixed");
     }
   });
