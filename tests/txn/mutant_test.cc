@@ -17,7 +17,7 @@
 namespace trivet {
 namespace {
 
-constexpr uint64_t kHistoriesMax = 30000;
+constexpr uint64_t kHistoriesMax = 50000;
 
 std::string Violation(uint64_t seed) {
   ModelFaults severe;
@@ -26,7 +26,20 @@ std::string Violation(uint64_t seed) {
   ModelFaults repetitive;
   repetitive.duplication = 70;
   repetitive.vote_read_only = 40;
-  const std::array<ModelFaults, 3> kinds = {ModelFaults(), severe, repetitive};
+  // A transaction stays undecided through a participant's failed append.
+  ModelFaults failing_logs = ModelFaults::None();
+  failing_logs.loss = 30;
+  failing_logs.duplication = 70;
+  failing_logs.crash = 1;
+  failing_logs.power_loss = 50;
+  failing_logs.append_failure = 30;
+  failing_logs.vote_read_only = 50;
+  // Transactions finish, so that old messages arrive below the horizon.
+  ModelFaults late_copies = ModelFaults::None();
+  late_copies.duplication = 100;
+  late_copies.vote_read_only = 30;
+  const std::array<ModelFaults, 5> kinds = {ModelFaults(), severe, repetitive,
+                                            failing_logs, late_copies};
   return Model(seed, kinds[seed % kinds.size()]).Run();
 }
 
