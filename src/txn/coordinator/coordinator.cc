@@ -548,8 +548,10 @@ void Coordinator::Impl::CheckDrained() {
 void Coordinator::Impl::SendLastHorizons() {
   std::vector<Event> events;
   for (const std::string& participant : symptoms().Senders()) {
-    events.emplace_back(Received{peers().Intern(participant),
-                                 HorizonRequest{self_.self, std::nullopt}});
+    // It is filled in place, because g++ 14 warns falsely about a moved one.
+    auto& request = std::get<Received>(events.emplace_back(Received()));
+    request.from = peers().Intern(participant);
+    request.message = HorizonRequest{self_.self, std::nullopt};
   }
   events.emplace_back(Ticked{});  // So CheckDrained runs even without a peer.
   EnqueueAll(std::move(events));
