@@ -164,7 +164,8 @@ TEST_F(ZooKeeperLockBackendTest, WhoIsCutOffLosesItsLeaseAndNotBefore) {
   const Granted granted = RenewWhenUp(cut_off.get(), a_, absl::Seconds(1));
   proxy.Hold(true, true);
   ASSERT_NE(TokenOf(granted), 0U);
-  EXPECT_EQ((*granted)->granted_ttl, absl::Seconds(1));
+  // After a slow reply, so short a session is proven to last for less.
+  EXPECT_LE((*granted)->granted_ttl, absl::Seconds(1));
   EXPECT_GT(TokenOf(AcquireAtLast(other.get(), b_, kTtl)), TokenOf(granted));
   EXPECT_GE(PollLoop::Now(), renewed_at + (*granted)->granted_ttl);
   proxy.Cut();
