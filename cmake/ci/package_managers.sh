@@ -212,6 +212,9 @@ conan() {
   export CONAN_HOME="$work/home"
   quietly "$work/setup.log" "$tool" remote disable '*'
   quietly "$work/setup.log" "$tool" profile detect
+  # Conan refuses a compiler that is newer than itself.
+  echo "compiler: {gcc: {version: ['$(g++ -dumpversion | cut -d . -f 1)']}}" \
+    >"$CONAN_HOME/settings_user.yml"
   # Debian 12's versions.
   cat >>"$CONAN_HOME/profiles/default" <<PROFILE
 [platform_requires]
