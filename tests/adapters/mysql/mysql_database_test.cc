@@ -521,12 +521,20 @@ TEST_P(MysqlDatabaseTest, APlannedFailOverDuringACommitLosesNothing) {
     MysqlOptions both = OptionsFor(servers.mysql);
     both.endpoints.push_back(OptionsFor(replica).endpoints[0]);
     Bank bank(servers, both);
+    const bool decides = absl::StrContains(step, "ONE");
     BeforeMysql(step, [&](auto...) {
+      // XA PREPARE is sent right behind the checks of the server and the
+      // branch's row. A failover that overtook them would be an earlier one.
+      Eventually([&] {
+        return decides ||
+               servers.Root(
+                   "SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED; "
+                   "SELECT count(*) FROM trivet_branch") == "1";
+      });
       MysqlSession(servers.mysql).Must("SET GLOBAL read_only = 1");
       AwaitReplica(replica, servers.mysql);
       Promote(replica);
     });
-    const bool decides = absl::StrContains(step, "ONE");
     const bool commits = bank.Move(decides ? kCommitPoint : kBranch).ok();
     Eventually([&] { return bank.all.Recover().ok(); });
     EXPECT_EQ(MysqlSession(replica).Run("SELECT money FROM account"),
