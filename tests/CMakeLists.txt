@@ -3,6 +3,8 @@
 if(NOT TRIVET_PORTABLE_ONLY)
   add_subdirectory(mutants)
 endif()
+# The worlds take longest to compile. At the end, they would leave a processor idle.
+trivet_add_room(sim TARGETS trivet_testkit)
 add_subdirectory(host)
 add_subdirectory(internal)
 foreach(module ring lock txn)
@@ -14,7 +16,6 @@ endif()
 trivet_add_room(store TARGETS trivet_backends)
 add_subdirectory(adapters)
 add_subdirectory(parts)
-trivet_add_room(sim TARGETS trivet_testkit)  # Each module has its worlds.
 if(NOT TRIVET_ALL_TESTS)
   return()
 endif()
