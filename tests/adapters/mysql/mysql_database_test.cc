@@ -523,8 +523,9 @@ TEST_P(MysqlDatabaseTest, APlannedFailOverDuringACommitLosesNothing) {
     Bank bank(servers, both);
     const bool decides = absl::StrContains(step, "ONE");
     BeforeMysql(step, [&](auto...) {
-      // XA PREPARE is sent right behind the checks of the server and the
-      // branch's row. A failover that overtook them would be an earlier one.
+      // trivet checks the server and inserts the branch's row just before XA
+      // PREPARE, without waiting for the replies. Wait for that row, so that
+      // the failover happens after those statements.
       Eventually([&] {
         return decides ||
                servers.Root(
