@@ -152,9 +152,13 @@ if(txn IN_LIST modules)
   add_test(NAME Sim.txn_on_files_seeds_that_once_failed
            COMMAND trivet_sim txn_on_files --replay
                    ${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt)
+  add_test(NAME Sim.repeated_txn_seeds_that_once_failed
+           COMMAND trivet_sim repeated_txn --replay
+                   ${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt)
   add_test(NAME Sim.audited_txn_restores_an_untold_commit
            COMMAND trivet_sim audited_txn --seeds 186163016)
   set_tests_properties(Sim.txn_on_files_seeds_that_once_failed
+                       Sim.repeated_txn_seeds_that_once_failed
                        Sim.audited_txn_restores_an_untold_commit
                        PROPERTIES LABELS sim)
   set_tests_properties(Sim.long_txn Sim.torn_txn Sim.audited_txn

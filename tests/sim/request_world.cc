@@ -275,7 +275,7 @@ class World {
     const bool has_expired =
         absl::IsDeadlineExceeded(status) && took >= sent.timeout;
     if (!is_outcome && !has_expired && !absl::IsResourceExhausted(status) &&
-        !accounts_.Explains(status))
+        !accounts_.Explains(sent.key, status))
       violations_.Add("Answer", text);
 
     // The bound, the time-out and the end of a term all end the wait for acks.

@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/match.h"
 #include "absl/time/time.h"
 #include "tests/mutants/mutant.h"
 #include "tests/support/own_adapters.h"
@@ -45,6 +46,16 @@ std::string SimAccounts::Describe() const {
   if (refusals_ == Refusals::kStored) return "stored refusals";
   return refusals_ == Refusals::kPlain ? "plain refusals"
                                        : "refusals that are only reported";
+}
+
+bool SimAccounts::Explains(const std::string& key, const absl::Status& error) {
+  if (refusals_ != Refusals::kPlain) return false;
+  if (absl::IsUnimplemented(error)) return true;
+  // A refusal that is not stored lets a copy of the request commit. If "west"
+  // votes after that, the caller must learn that the key has committed.
+  return absl::IsAlreadyExists(error) &&
+         absl::StrContains(error.message(), "must store a refusal") &&
+         accounts_["west"].ResultOf(key).has_value();
 }
 
 bool SimAccounts::Told(const std::string& key, const absl::Status& result) {

@@ -46,9 +46,7 @@ class SimAccounts {
   bool AllowsCopies() const { return refusals_ != Refusals::kOnlyReported; }
 
   // Whether `error` blames a mistake that the resource really makes.
-  bool Explains(const absl::Status& error) const {
-    return refusals_ == Refusals::kPlain && absl::IsUnimplemented(error);
-  }
+  bool Explains(const std::string& key, const absl::Status& error);
 
   // Records the result of a call. Returns whether it is a commit or a refusal.
   bool Told(const std::string& key, const absl::Status& result);
