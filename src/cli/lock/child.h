@@ -83,9 +83,9 @@ class Child {
  public:
   // Starts words[0], searching PATH. `variables`, each "NAME=value", override
   // the inherited environment. Returns kNotFound if the program does not exist,
-  // kPermissionDenied if it cannot be executed, and kResourceExhausted if no
-  // pipe or process can be created. The new process first calls `is_in_time`,
-  // which must be async-signal-safe; false gives kDeadlineExceeded.
+  // kPermissionDenied if it cannot be executed, and the errors of Guard::Start.
+  // The new process first calls `is_in_time`, which must be async-signal-safe;
+  // false gives kDeadlineExceeded.
   static absl::StatusOr<Child> Start(const std::vector<std::string>& words,
                                      const std::vector<std::string>& variables,
                                      const Signals& signals,

@@ -24,6 +24,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -103,7 +104,15 @@ bool ReapAndReport(pid_t* command) {
   }
 }
 
-[[noreturn]] void RunGuard(pid_t parent, int reports,
+// Returns when trivet has written to the pipe `gate`. Exits if trivet closes it
+// instead, or dies.
+void AwaitGate(const int (&gate)[2]) {
+  close(gate[1]);
+  char go = 0;
+  if (read(gate[0], &go, sizeof go) != sizeof go) _exit(0);
+}
+
+[[noreturn]] void RunGuard(pid_t parent, int reports, const int (&gate)[2],
                            absl::FunctionRef<void()> exec) {
   sigset_t signals;
   sigfillset(&signals);
@@ -113,7 +122,11 @@ bool ReapAndReport(pid_t* command) {
   prctl(PR_SET_PDEATHSIG, SIGCHLD);
   if (getppid() != parent) _exit(0);
   pid_t command = fork();
-  if (command == 0) exec();
+  if (command == 0) {
+    close(reports);  // Otherwise trivet would not notice the guard's death.
+    AwaitGate(gate);
+    exec();
+  }
   // `pidof trivet` and `pgrep -f` read the command line, and not that name.
   char* const name = program_invocation_name;  // NOLINT(misc-include-cleaner)
   const size_t name_size = std::strlen(name);
@@ -175,18 +188,30 @@ std::vector<pid_t> Descendants(pid_t child, const std::set<pid_t>& spared) {
 }
 
 absl::StatusOr<Guard> Guard::Start(absl::FunctionRef<void()> exec) {
+  int gate[2];
+  if (pipe2(gate, O_CLOEXEC) != 0) return CannotCreate("create a pipe", errno);
+  const absl::Cleanup close_gate = [&gate] {
+    close(gate[0]);
+    close(gate[1]);
+  };
   int ends[2];
   if (pipe2(ends, O_CLOEXEC) != 0) return CannotCreate("create a pipe", errno);
   const pid_t parent = getpid();
   const pid_t pid = fork();
-  if (pid == 0) RunGuard(parent, ends[1], exec);
-  int started = pid < 0 ? -errno : -ECHILD;
+  if (pid == 0) RunGuard(parent, ends[1], gate, exec);
+  int started = pid < 0 ? -errno : 0;
   close(ends[1]);
   Guard guard(pid < 0 ? 0 : pid, ends[0]);
   [[maybe_unused]] const ssize_t got = read(ends[0], &started, sizeof started);
   if (started < 0) return CannotCreate("fork", -started);
+  if (started == 0) {
+    return absl::AbortedError(
+        "trivet's process lock-guard was killed; the command was not started");
+  }
   fcntl(ends[0], F_SETFL, O_NONBLOCK);
   guard.command_ = started;
+  const char go = 0;
+  [[maybe_unused]] const ssize_t written = write(gate[1], &go, sizeof go);
   return guard;
 }
 

@@ -10,6 +10,9 @@
 // orphans stay below it. It has a session of its own, so it outlives a SIGKILL
 // to trivet's process group. It ends when it has no child left.
 //
+// The command starts only when the guard has its session and trivet knows the
+// command's pid. Until then, a kill would leave its steps without the lock.
+//
 // Thread safety: for the main thread only.
 
 #ifndef TRIVET_SRC_CLI_LOCK_GUARD_H_
@@ -47,8 +50,9 @@ class Guard {
  public:
   // Starts the guard, whose child calls `exec` with all signals blocked. `exec`
   // must not return. Fails with kResourceExhausted if no pipe or process can be
-  // created. If the child makes a process group, the guard also kills that
-  // group.
+  // created, and with kAborted if the guard is killed at once. After a failure,
+  // `exec` is never called. If the child makes a process group, the guard also
+  // kills that group.
   static absl::StatusOr<Guard> Start(absl::FunctionRef<void()> exec);
 
   Guard(Guard&& other) noexcept;

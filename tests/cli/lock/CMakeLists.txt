@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 trivet_test(NAME cli_lock_run_test
-            SOURCES lock_arguments_test.cc lock_container_test.cc lock_jobs_test.cc
-                    lock_kill_test.cc lock_modes_test.cc lock_run_test.cc
-                    lock_start_test.cc lock_store_test.cc process_list_test.cc
+            SOURCES guard_test.cc lock_arguments_test.cc lock_container_test.cc
+                    lock_jobs_test.cc lock_kill_test.cc lock_modes_test.cc
+                    lock_run_test.cc lock_start_test.cc lock_store_test.cc
+                    process_list_test.cc
             DEPS trivet_cli_lock trivet::thread absl::strings TIMEOUT 300)
 target_compile_definitions(cli_lock_run_test
                            PRIVATE TRIVET_TOOL="$<TARGET_FILE:trivet_cli>"
