@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstddef>
 #include <cstdint>
@@ -44,6 +45,9 @@ namespace {
 using Event = ConnectionEvent::Kind;
 
 constexpr absl::Duration kLookupWaitMax = absl::Seconds(1);
+// The second turn is too short for a hung server to use up a TryLock, and long
+// enough for a server that is merely distant or busy.
+constexpr std::array kPatienceByTurn = {kStagger, absl::Seconds(1)};
 constexpr absl::Duration kPauseMin = absl::Milliseconds(10);
 constexpr absl::Duration kPauseMax = absl::Seconds(2);
 // The pause stays short in the first rounds, which cover the few seconds of
@@ -125,9 +129,7 @@ std::optional<Dialer::Winner> Dialer::Advance(MonotonicTime now,
     winner_ = static_cast<size_t>(winner - candidates_.data());
     won_at_ = now;
     confirmed_ = false;
-    patience_ = HasAlternative() && !winner->is_postponed
-                    ? std::min(kStagger, timeout / 2)
-                    : absl::InfiniteDuration();
+    patience_ = PatienceWith(*winner, timeout);
     EndRace();
     return result;
   }
@@ -180,7 +182,7 @@ void Dialer::BeginRound(MonotonicTime now, absl::Duration timeout) {
   }
   in_round_ = true;
   for (Candidate& one : candidates_) {
-    if (std::exchange(one.is_postponed, false)) one.failed_at = ++failures_;
+    if (std::exchange(one.postponements, 0) > 0) one.failed_at = ++failures_;
   }
   failures_before_round_ = failures_;
   status_ = error_ = absl::OkStatus();
@@ -274,7 +276,7 @@ Dialer::Candidate* Dialer::StartNext(MonotonicTime now,
     return nullptr;
   }
   const auto rank = [](const Candidate& one) {
-    return std::tuple(one.is_postponed, one.failed_at, one.host);
+    return std::tuple(one.postponements, one.failed_at, one.host);
   };
   while (now >= next_start_) {
     Candidate* best = nullptr;
@@ -303,7 +305,14 @@ bool Dialer::NeedsConnection(const Candidate& candidate) const {
   if (goal_ == Goal::kSocket) return true;
   if (candidates_.size() == 1 || hosts_[candidate.host].endpoint.is_path)
     return false;
-  return goal_ == Goal::kAddress || candidate.is_postponed;
+  return goal_ == Goal::kAddress || candidate.postponements > 0;
+}
+
+absl::Duration Dialer::PatienceWith(const Candidate& candidate,
+                                    absl::Duration timeout) const {
+  if (!HasAlternative() || candidate.postponements >= kPatienceByTurn.size())
+    return absl::InfiniteDuration();
+  return std::min(kPatienceByTurn[candidate.postponements], timeout / 2);
 }
 
 void Dialer::FailToConnect(Candidate* candidate, const absl::Status& why) {
@@ -335,7 +344,7 @@ void Dialer::AvoidWinner() { candidates_[winner_].failed_at = ++failures_; }
 
 void Dialer::Postpone(MonotonicTime now) {
   Candidate& winner = candidates_[winner_];
-  winner.is_postponed = true;
+  ++winner.postponements;
   LogSkipped(NameOf(winner),
              absl::UnavailableError("not ready; trying the others first"),
              &winner.logged_error);

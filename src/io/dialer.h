@@ -12,9 +12,10 @@
 // addresses with staggered starts (RFC 8305), so a silent address delays the
 // next one by 250 ms at most. Addresses that failed recently start last. If a
 // look-up is slow or fails, the round uses that name's previous addresses.
-// A server that accepts the connection but is silent for 250 ms is postponed:
-// it gets the whole timeout, but only after the others. Pauses grow from 10 ms
-// to 2 s, with jitter.
+// A server that accepts the connection but is silent for 250 ms is postponed.
+// After the others, it gets 1 s, which tells a distant server from a hung one,
+// and only in its third turn the whole timeout. Pauses grow from 10 ms to 2 s,
+// with jitter.
 //
 // Thread safety: thread-compatible.
 
@@ -98,7 +99,7 @@ class TRIVET_EXPORT Dialer {
 
   // How long the winner may be silent in its handshake before the owner calls
   // Postpone. The time is infinite if the winner is the last choice, or was
-  // postponed before.
+  // postponed twice.
   absl::Duration patience() const { return patience_; }
   void Postpone(MonotonicTime now);
 
@@ -193,7 +194,7 @@ class TRIVET_EXPORT Dialer {
     uint64_t failed_at = 0;
     // Open only while a connection to this address is being made.
     Socket socket = {};
-    bool is_postponed = false;
+    size_t postponements = 0;  // In this round.
     std::string logged_error = {};
   };
 
@@ -207,6 +208,8 @@ class TRIVET_EXPORT Dialer {
   Candidate* FindConnected(MonotonicTime now);
   Candidate* StartNext(MonotonicTime now, absl::Duration timeout);
   bool NeedsConnection(const Candidate& candidate) const;
+  absl::Duration PatienceWith(const Candidate& candidate,
+                              absl::Duration timeout) const;
   void ContinueRound(MonotonicTime now);
   size_t Untried() const;
   bool AwaitsFirstAddresses() const;

@@ -63,10 +63,12 @@ struct ListedServersTest : ::testing::Test {
 };
 
 TEST_F(ListedServersTest, ASlowServerGetsTheWholeTimeOutAfterTheOthers) {
-  for (const size_t server : {0U, 1U}) {
-    ASSERT_EQ(Connect(), server);
-    EXPECT_EQ(dialer.patience(), absl::Milliseconds(250));
-    dialer.Postpone(now);
+  for (const int milliseconds : {250, 1000}) {
+    for (const size_t server : {0U, 1U}) {
+      ASSERT_EQ(Connect(), server);
+      EXPECT_EQ(dialer.patience(), absl::Milliseconds(milliseconds));
+      dialer.Postpone(now);
+    }
   }
   EXPECT_EQ(Connect(), 0U);
   EXPECT_EQ(dialer.patience(), absl::InfiniteDuration());

@@ -220,7 +220,7 @@ std::shared_ptr<EtcdConnection> EtcdConnector::Dial(MonotonicTime now,
 }
 
 // `patience` is infinite for a member that is the last choice or was postponed
-// before. That member need not have a leader, and requests then wait for the
+// twice. That member need not have a leader, and requests then wait for the
 // election.
 void EtcdConnector::Probe(const std::shared_ptr<EtcdConnection>& connection,
                           absl::Duration patience) {

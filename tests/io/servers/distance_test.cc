@@ -13,6 +13,7 @@
 #include "absl/time/time.h"
 #include "gtest/gtest.h"
 #include "tests/servers/far_store.h"
+#include "tests/servers/redis_server.h"
 #include "tests/support/partition_owners.h"
 #include "tests/support/real_time.h"
 #include "trivet/adapters/backends/open_lock_backend.h"
@@ -95,6 +96,25 @@ TEST_P(DistanceTest, PartitionsFollowTheLiveProcesses) {
   EXPECT_TRUE(owners.Await({{'b', 6}}));
 }
 
+using ListedDistanceTest = DistanceTest;
+
+// At first, the distant server is as silent as the hung one.
+TEST_P(ListedDistanceTest, OneTryGetsPastAHungServer) {
+  RedisServer hung;
+  hung.Pause();
+  std::string url = store_.url();
+  url.insert(url.find("127.0.0.1:"),
+             absl::StrCat("127.0.0.1:", hung.port(), ","));
+  for (int i = 0; i < 3; ++i) {  // Some stores choose the first one at random.
+    EXPECT_EQ(Locks::Open(url).value()->TryLock(absl::StrCat(i)).status(),
+              absl::OkStatus());
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Stores, ListedDistanceTest,
+                         ::testing::Values("Postgres", "Etcd", "ZooKeeper",
+                                           "MariaDb"),
+                         [](const auto& store) { return store.param; });
 INSTANTIATE_TEST_SUITE_P(Stores, DistanceTest,
                          ::testing::ValuesIn(FarStore::kNames),
                          [](const auto& store) { return store.param; });
