@@ -35,6 +35,9 @@ class RedisServer {
   void Pause() { process_->Pause(); }
   void Continue() { process_->Continue(); }
 
+  // Its log since the latest start.
+  std::string said() const { return process_->said(); }
+
   // The server reports an uptime of years, so that tests need not wait for its
   // grace period. This call switches that off for all later starts.
   void ShowRealUptime() { shows_real_uptime_ = true; }

@@ -231,14 +231,26 @@ RedisCluster::RedisCluster(Settings settings) : RedisGroup(settings) {
   AwaitAgreement();
 }
 
+// A server that knows a replica only from gossip shows "-" as its master, and
+// neither starts nor votes for that replica's fail-over.
 void RedisCluster::AwaitAgreement() const {
   for (size_t i = 0; i < 6; ++i) {
     Eventually([&] {
       const std::string nodes = Run(i, {"CLUSTER", "NODES"});
-      return Count(nodes, "slave") == 3 && Count(nodes, "fail") == 0 &&
+      return Count(nodes, "slave") == 3 && Count(nodes, "slave -") == 0 &&
+             Count(nodes, "fail") == 0 &&
              absl::StrContains(Run(i, {"CLUSTER", "INFO"}), "state:ok");
     });
   }
+}
+
+std::string RedisCluster::Describe() const {
+  std::string text;
+  for (size_t i = 0; i < 6; ++i) {
+    absl::StrAppend(&text, "server ", i, ":\n", Run(i, {"CLUSTER", "NODES"}),
+                    servers_[i]->said());
+  }
+  return text;
 }
 
 RedisOptions RedisCluster::options() const {
@@ -271,7 +283,7 @@ size_t RedisCluster::BeginFailOver(const std::string& lock) {
 }
 
 void RedisCluster::FinishFailOver(size_t old_master) {
-  Eventually([&] { return !IsMaster(old_master); });
+  ASSERT_TRUE(Eventually([&] { return !IsMaster(old_master); })) << Describe();
   AwaitReplication();
   AwaitAgreement();
 }

@@ -127,6 +127,7 @@ class RedisCluster : public RedisGroup {
     return Run(server, {"CLUSTER", "MYID"});
   }
   void AwaitAgreement() const;
+  std::string Describe() const;  // Each server's view and log.
 
   std::string moving_;
   size_t from_ = 0;
