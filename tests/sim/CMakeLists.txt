@@ -114,15 +114,23 @@ foreach(scenario IN ITEMS txn lock ring)
     COMMAND ${CMAKE_COMMAND} "-DPROGRAMS=${programs}" -DSCENARIO=${scenario}
             -P ${CMAKE_CURRENT_SOURCE_DIR}/repeat.cmake)
   set_tests_properties(Sim.${scenario}_is_repeatable PROPERTIES LABELS sim-long)
-  file(STRINGS seeds.txt once_failed REGEX "^history ${scenario} ")
-  if(once_failed)
+endforeach()
+
+# One test for each scenario in seeds.txt. A scenario's name contains its module's.
+file(STRINGS seeds.txt once_failed REGEX "^history ")
+list(TRANSFORM once_failed REPLACE "^history ([a-z_]+) .*" "\\1")
+list(REMOVE_DUPLICATES once_failed)
+foreach(scenario IN LISTS once_failed)
+  if(NOT scenario MATCHES "txn|lock|ring")
+    message(FATAL_ERROR "seeds.txt: the name ${scenario} contains no module's name")
+  elseif(CMAKE_MATCH_0 IN_LIST modules)
     add_test(NAME Sim.${scenario}_seeds_that_once_failed
              COMMAND trivet_sim ${scenario} --replay
                      ${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt)
-    set_tests_properties(Sim.${scenario}_seeds_that_once_failed
-                         PROPERTIES LABELS sim)
+    set_tests_properties(Sim.${scenario}_seeds_that_once_failed PROPERTIES LABELS sim)
   endif()
 endforeach()
+
 if(lock IN_LIST modules)
   add_test(NAME Sim.shared_lock COMMAND trivet_sim shared_lock --seeds 1-150)
   add_test(NAME Sim.once_lock COMMAND trivet_sim once_lock --seeds 1-1000)
@@ -132,10 +140,6 @@ if(lock IN_LIST modules)
   set_tests_properties(Sim.shared_lock Sim.once_lock Sim.queued_lock Sim.fenced_lock
                        Sim.leader_lock
                        PROPERTIES LABELS sim-long TIMEOUT 600)
-  add_test(NAME Sim.fenced_lock_seeds_that_once_failed
-           COMMAND trivet_sim fenced_lock --replay
-                   ${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt)
-  set_tests_properties(Sim.fenced_lock_seeds_that_once_failed PROPERTIES LABELS sim)
 endif()
 if(txn IN_LIST modules)
   foreach(shard RANGE 1 ${shards})
@@ -149,18 +153,9 @@ if(txn IN_LIST modules)
   add_test(NAME Sim.long_txn COMMAND trivet_sim long_txn --seeds 1-25)
   add_test(NAME Sim.torn_txn COMMAND trivet_sim torn_txn --seeds 1-250)
   add_test(NAME Sim.audited_txn COMMAND trivet_sim audited_txn --seeds 1-5000)
-  add_test(NAME Sim.txn_on_files_seeds_that_once_failed
-           COMMAND trivet_sim txn_on_files --replay
-                   ${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt)
-  add_test(NAME Sim.repeated_txn_seeds_that_once_failed
-           COMMAND trivet_sim repeated_txn --replay
-                   ${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt)
   add_test(NAME Sim.audited_txn_restores_an_untold_commit
            COMMAND trivet_sim audited_txn --seeds 186163016)
-  set_tests_properties(Sim.txn_on_files_seeds_that_once_failed
-                       Sim.repeated_txn_seeds_that_once_failed
-                       Sim.audited_txn_restores_an_untold_commit
-                       PROPERTIES LABELS sim)
+  set_tests_properties(Sim.audited_txn_restores_an_untold_commit PROPERTIES LABELS sim)
   set_tests_properties(Sim.long_txn Sim.torn_txn Sim.audited_txn
                        PROPERTIES LABELS sim-long TIMEOUT 600 COST 600)
 endif()
