@@ -11,7 +11,8 @@
 // to trivet's process group. It ends when it has no child left.
 //
 // The command starts only when the guard has its session and trivet knows the
-// command's pid. Until then, a kill would leave its steps without the lock.
+// command's pid. If it started earlier, a kill could leave its steps running
+// without the lock.
 //
 // Thread safety: for the main thread only.
 

@@ -109,7 +109,7 @@ Exit status: that of COMMAND, or:
   75     another owner held the lock until the wait ended, or until a job's
          later caller arrived; see -E
   76     the lock was lost
-  126    COMMAND cannot be executed
+  126    COMMAND could not be started
   127    COMMAND was not found
   128+N  signal N ended COMMAND or the wait
 Invalid arguments give a status above 100, and COMMAND does not run.)";

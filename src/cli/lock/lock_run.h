@@ -57,7 +57,7 @@ enum LockRunStatus {
   kLockUnavailable = 69,  // The backend does not answer.
   kLockTimedOut = 75,     // Another owner held the lock throughout --wait.
   kLockLost = 76,         // The lock was lost while the command ran.
-  kCannotRun = 126,       // The command cannot be executed.
+  kCannotRun = 126,       // The command could not be started.
   kNoCommand = 127,       // The command was not found.
 };
 
