@@ -112,8 +112,8 @@ struct Branch {
 //   kFailedPrecondition  The request was refused; see RefusalOf. No call with
 //                        this key and these branches can commit until the key
 //                        expires, so a new attempt needs a new key.
-//   kAlreadyExists       The key was used for other branches, and may have
-//                        committed. Find out before you take a new key.
+//   kAlreadyExists       The key was used, usually for other branches, and may
+//                        have committed. Find out before you take a new key.
 //   kInvalidArgument, kNotFound, kPermissionDenied, kUnauthenticated,
 //   kUnimplemented       The call or the set-up is wrong. Correct it, and keep
 //                        the key.
