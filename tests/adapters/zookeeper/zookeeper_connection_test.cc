@@ -146,10 +146,10 @@ TEST(ZooKeeperConnectionTest, ASessionKeepsItsHandshakesShortInAnElection) {
     connection.Advance(0, now);
     if (connection.is_down()) receive();
   };
-  // Skips the brief first attempt that each server gets in a round.
+  // Skips the two brief attempts that each server gets in a round.
   const auto next_timeout = [&] {
     absl::Duration timeout;
-    for (int i = 0; i < 4 && timeout < absl::Seconds(1); ++i) {
+    for (int i = 0; i < 7 && timeout <= absl::Seconds(1); ++i) {
       dial();
       timeout = connection.Next().until - now;
       now = now + timeout;
