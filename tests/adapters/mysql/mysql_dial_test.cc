@@ -53,12 +53,12 @@ TEST_F(MysqlDialTest, AWrongPasswordCausesNoConnectErrors) {
         OpenAt({AddressAt("127.0.0.1"), AddressAt(kTestHost)})));
     if (absl::StrContains(std::exchange(log, ""), "not ready")) ++silences;
   }
-  // On a stalled machine, each of the two addresses can cost two abandoned
-  // logins and two trials.
+  // On a stalled machine, each of the two addresses can cost an abandoned login
+  // and a trial.
   EXPECT_LE(std::stoi(MysqlSession(server).Run(
                 "SELECT variable_value FROM information_schema.global_status "
                 "WHERE variable_name = 'Aborted_connects_preauth'")),
-            8 * silences);
+            4 * silences);
 }
 
 TEST_F(MysqlDialTest, AnAddressThatDropsPacketsIsPostponed) {
